@@ -1,6 +1,7 @@
 using System.Management.Automation;
 using Wiber.PowerShell.Cluster;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Handlers;
 using Wiber.PowerShell.Pipeline;
 
@@ -17,12 +18,22 @@ public sealed class ModuleCleanup : IModuleAssemblyInitializer, IModuleAssemblyC
         {
             FindCaller()?.WriteWarning(obstacle);
         }
+
+        if (FindCaller() is PSCmdlet import)
+        {
+            import.SessionState.InvokeCommand.CommandNotFoundAction += UnknownCommand.OnNotFound;
+        }
     }
 
     /// <summary>Called by PowerShell when the module is removed.</summary>
     public void OnRemove(PSModuleInfo psModuleInfo)
     {
         Cmdlet? caller = FindCaller();
+        if (caller is PSCmdlet removal)
+        {
+            removal.SessionState.InvokeCommand.CommandNotFoundAction -= UnknownCommand.OnNotFound;
+        }
+
         if (HandlerList.Find(Session.Id) is { Count: > 0 } handlers)
         {
             caller?.WriteWarning(

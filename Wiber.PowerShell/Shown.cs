@@ -1,6 +1,8 @@
 using System.Collections;
 using System.Globalization;
 using System.Management.Automation;
+using System.Text;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Parameters;
 
@@ -31,7 +33,7 @@ public static class Shown
         ["Waiting"] = Yellow,
         ["NoLeader"] = Yellow,
         ["Suspended"] = Yellow,
-        ["Unhealthy"] = Yellow,
+        ["Unattended"] = Yellow,
         ["Paused"] = Yellow,
         ["Rebalancing"] = Yellow,
         ["Holdover"] = Yellow,
@@ -58,6 +60,27 @@ public static class Shown
         ? Paint($"{id} ({name})", name)
         : Paint($"{id} (down)", Unknown);
 
+    /// <summary>A node's health verdict, highlighted unless it is ok.</summary>
+    public static string Health(string? verdict) => verdict is null or "ok" ? verdict ?? "" : Paint(verdict, "Warning");
+
+    /// <summary>The name of a job, shortened to a form that the job cmdlets accept.</summary>
+    public static string Job(string? name, int width) => JobNames.Shorten(name ?? "", width);
+
+    /// <summary>
+    /// One or several occurrences of a schedule, one on each line, in the schedule's time zone if this machine knows it.
+    /// </summary>
+    public static string Occurrences(object[]? times, string? zone) => string.Join('\n', (times ?? []).Select(each =>
+        !InstantTransformationAttribute.TryRead(Argument.Unwrap(each), default, out DateTimeOffset time) ? ""
+        : (TimeZoneInfo.TryFindSystemTimeZoneById(zone ?? "", out TimeZoneInfo? found)
+            ? TimeZoneInfo.ConvertTime(time, found) : time)
+            .ToString("yyyy-MM-dd HH:mm:sszzz", CultureInfo.InvariantCulture)));
+
+    /// <summary>An exact duration with its unit, such as 7d.</summary>
+    public static string Duration(TimeSpan value) => Quantity.Time((long)value.TotalMilliseconds);
+
+    /// <summary>An approximate duration, such as 2m 8s.</summary>
+    public static string Elapsed(TimeSpan value) => Quantity.RoughTime(Math.Max(0, (long)value.TotalMilliseconds));
+
     /// <summary>A time of day where the user is; nothing for none.</summary>
     public static string Time(object? value, string format) =>
         InstantTransformationAttribute.TryRead(Argument.Unwrap(value), default, out DateTimeOffset time)
@@ -79,6 +102,35 @@ public static class Shown
             : TextOf(value);
         string escaped = TerminalText.EscapeLines(text);
         return escaped == text ? value : escaped;
+    }
+
+    /// <summary>
+    /// Wraps a text between words, and drops the middle of a word that exceeds the width. PowerShell would break words, in most
+    /// cultures even short ones. The build applies it to the tables that wrap.
+    /// </summary>
+    public static string Wrap(object? value, int width)
+    {
+        var wrapped = new StringBuilder();
+        foreach (string line in TextOf(value).Split('\n'))
+        {
+            int start = wrapped.Length;
+            foreach (string whole in line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            {
+                string word = JobNames.Shorten(whole, width);
+                if (wrapped.Length > start)
+                {
+                    bool fits = wrapped.Length - start + 1 + word.Length <= width;
+                    wrapped.Append(fits ? ' ' : '\n');
+                    start = fits ? start : wrapped.Length;
+                }
+
+                wrapped.Append(word);
+            }
+
+            wrapped.Append('\n');
+        }
+
+        return wrapped.ToString().TrimEnd();
     }
 
     private static string TextOf(object? value) => Argument.Base(value) is null or byte[] ? "" : PSObject.AsPSObject(value).ToString();

@@ -4,6 +4,7 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 using Wiber.Client.Setup;
+using Wiber.Client.Text;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -17,7 +18,8 @@ namespace Wiber.PowerShell.Cluster;
 /// Running nodes are not affected, so the cmdlet is safe to run twice. The nodes keep running after the session ends; stop them with
 /// Stop-WiberCluster. With -Ephemeral, each call creates another cluster in a temporary directory and on free ports. Its nodes and files
 /// are removed when the session ends, even if PowerShell is killed. Subsequent cmdlets use this cluster unless you specify -Config.
-/// If the start fails, they do not fall back to another cluster.
+/// If the start fails, they do not fall back to another cluster. Without -PassThru, the cmdlet reports the started nodes and the
+/// leader in the information stream, which a terminal displays.
 ///
 /// If some nodes are on other hosts, the cmdlet succeeds when the local nodes run, even without a leader. It waits up to 15 seconds
 /// until /readyz succeeds on each node that it started, and otherwise writes a warning.
@@ -148,10 +150,11 @@ public sealed class StartWiberClusterCommand : ClusterCommand
         }
 
         ClusterStatus? status = null;
+        IReadOnlyList<StartedNode> nodes;
         try
         {
             Task watch = Ephemeral ? EphemeralCluster.EndWithThisProcessAsync(config, StopToken) : Task.CompletedTask;
-            IReadOnlyList<StartedNode> nodes = StartNodes(config);
+            nodes = StartNodes(config);
             status = WaitForLeader(connection, nodes);
             var warnings = new List<string>();
             Await(token => new ReadinessWait(config, connection.Client, warnings.Add).RunAsync(nodes, token));
@@ -173,6 +176,28 @@ public sealed class StartWiberClusterCommand : ClusterCommand
         if (PassThru)
         {
             WriteObject(WiberCluster.Of(status, connection.ConfigOrAddresses));
+        }
+        else
+        {
+            Announce(nodes, $"{(Ephemeral ? "a temporary cluster" : $"cluster {config.Name}")}; {leader}");
+        }
+    }
+
+    /// <summary>
+    /// The host writes to standard output, so it must not show the line to a program that reads the script's results.
+    /// </summary>
+    private void Announce(IEnumerable<StartedNode> nodes, string cluster)
+    {
+        string started = string.Join(
+            ", ", nodes.Where(each => each is { Error: null, Before: NodeRunState.Down }).Select(each => each.Node.Id));
+        string text = started.Length == 0 ? $"Connected to {cluster}." : $"Started {started} of {cluster}.";
+        if (Console.IsOutputRedirected)
+        {
+            WriteInformation(TerminalText.Escape(text), []);
+        }
+        else
+        {
+            Say(text);
         }
     }
 

@@ -84,6 +84,17 @@ public abstract class ClusterCommand : WiberCommand
     private bool IsVerbose => MyInvocation.BoundParameters.ContainsKey("Verbose")
         || GetVariableValue("VerbosePreference") is not ActionPreference.SilentlyContinue;
 
+    /// <summary>
+    /// Whether a person has typed a cmdlet for messages or jobs that should not wait. A script, as at boot, waits for nodes that
+    /// start.
+    /// </summary>
+    private bool ReportsStopAtOnce =>
+        MyInvocation.CommandOrigin == CommandOrigin.Runspace
+        && GetType().Namespace!.Split('.')[^1] is "Jobs" or "Groups" or "Schedules" or "Topics" or "Messages"
+        && !GetType().Name.StartsWith(VerbsLifecycle.Wait, StringComparison.Ordinal)
+        && !IsSpecified("Wait") && !IsSpecified(nameof(Timeout)) && !IsSpecified(nameof(RequestTimeout))
+        && Display.HasPrompt(this);
+
     /// <summary>The connection to the cluster that is meant, kept until the cmdlet ends.</summary>
     internal ClusterConnection Connect()
     {
@@ -100,6 +111,10 @@ public abstract class ClusterCommand : WiberCommand
             connection ??= ClusterConnection.Open(target, ClientOptions);
             _connections.Add(target.ToString(), connection);
             Detail($"cluster: {target}");
+            if (ReportsStopAtOnce && connection.Config is { } config && LocalCluster.IsStopped(config))
+            {
+                throw new WiberApiException(WiberErrorCodes.Unreachable, null, "the cluster is stopped");
+            }
         }
 
         return connection;

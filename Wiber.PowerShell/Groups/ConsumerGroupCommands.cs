@@ -7,19 +7,27 @@ using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Groups;
 
-/// <summary>Gets consumer groups and queues with their members, committed offsets and lag.</summary>
+/// <summary>Gets queues with their job counts, and consumer groups with their members, committed offsets and lag.</summary>
 /// <remarks>
-/// A queue has the Kind Queue, and counts its jobs in Waiting, Running, Retrying, Done, Dead, Cancelled and Expired. It is
-/// Failing if it has a dead job, or a job that keeps failing. See Get-WiberJob. A declared queue also has a Policy.
+/// The alias Get-WiberQueue displays only queues, with their job counts. A variable or a pipeline also receives the consumer
+/// groups, whose Kind is not Queue.
+///
+/// A queue's Status is Paused, Failing (a job is dead or keeps failing), Idle, Unattended (jobs but no worker) or Active. Waiting
+/// is the sum of WaitingNow and Postponed. A declared queue also has a Policy.
 ///
 /// A name that does not exist causes an error. A wildcard pattern that matches nothing does not.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberConsumerGroup</code>
 /// Lists the groups.
+/// </example>
+/// <example>
+/// <code>Get-WiberQueue | Where-Object Status -eq Failing</code>
+/// Finds the queues that have dead or failing jobs.
 /// </example>
 /// <example>
 /// <code>(Get-WiberConsumerGroup billing).Partitions</code>
@@ -47,8 +55,10 @@ public sealed class GetWiberConsumerGroupCommand : ClusterCommand
     {
         ClusterConnection connection = ConnectToLeader();
         var pattern = new NamePattern(Piped is { Kind: ObjectKind.Topic } ? null : Group);
+        bool omitsGroups = Display.IsForQueues(this) && Display.IsDirect(this);
         IEnumerable<string> listed = pattern.NeedsList
-            ? Await(connection.Client.GetGroupsAsync).Select(group => group.Group).Where(pattern.IsMatch)
+            ? Await(connection.Client.GetGroupsAsync).Where(each => !omitsGroups || each.Kind == "queue")
+                .Select(each => each.Group).Where(pattern.IsMatch)
             : [];
         foreach (string name in listed.Concat(pattern.Plain).Distinct().Order(StringComparer.Ordinal))
         {
@@ -79,7 +89,7 @@ public sealed class GetWiberConsumerGroupCommand : ClusterCommand
         WriteObject(new WiberConsumerGroup(group, config)
         {
             OldestUnfinished = oldest is null ? null : new WiberMessage(oldest, PayloadReader.Read(oldest, asJson: false), config),
-        });
+        }.ToOutput(this));
     }
 }
 
@@ -111,9 +121,10 @@ public sealed class RemoveWiberConsumerGroupCommand : ClusterCommand
         {
             Guard(name, () =>
             {
+                string losses =
+                    Display.IsForQueues(this) ? "its policy and job states" : "its offsets and any queue policy and job states";
                 if (ShouldProcess(
-                    $"group {name} with its offsets and any queue policy and job states, "
-                        + $"cluster of {connection.ConfigOrAddresses}", "Delete"))
+                    $"{Display.NounOf(this)} {name} with {losses}, cluster of {connection.ConfigOrAddresses}", "Delete"))
                 {
                     Await(token => connection.Client.DeleteGroupAsync(name, token));
                 }
@@ -196,7 +207,8 @@ public sealed class ResetWiberConsumerGroupCommand : ClusterCommand
     {
         ClusterConnection connection = Connect();
         string place = To ?? ((DateTimeOffset)Since!).ToString("u", CultureInfo.InvariantCulture);
-        if (!ShouldProcess($"group {Group} in topic {topic} to {place}, cluster of {connection.ConfigOrAddresses}", "Reset"))
+        if (!ShouldProcess(
+            $"{Display.NounOf(this)} {Group} in topic {topic} to {place}, cluster of {connection.ConfigOrAddresses}", "Reset"))
         {
             return;
         }
@@ -219,7 +231,7 @@ public sealed class ResetWiberConsumerGroupCommand : ClusterCommand
 
         if (PassThru)
         {
-            WriteObject(new WiberConsumerGroup(group, connection.ConfigOrAddresses));
+            WriteObject(new WiberConsumerGroup(group, connection.ConfigOrAddresses).ToOutput(this));
         }
     });
 }

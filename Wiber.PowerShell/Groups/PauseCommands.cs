@@ -3,6 +3,7 @@ using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Groups;
 
@@ -76,12 +77,12 @@ public abstract class GroupPauseCommand : ClusterCommand
         {
             Guard(name, () =>
             {
-                if (ShouldProcess($"group {name}, cluster of {connection.ConfigOrAddresses}", Operation))
+                if (ShouldProcess($"{Display.NounOf(this)} {name}, cluster of {connection.ConfigOrAddresses}", Operation))
                 {
                     GroupDescription group = Await(token => ApplyAsync(connection.Client, name, token));
                     if (PassThru)
                     {
-                        WriteObject(new WiberConsumerGroup(group, connection.ConfigOrAddresses));
+                        WriteObject(new WiberConsumerGroup(group, connection.ConfigOrAddresses).ToOutput(this));
                     }
                 }
             });

@@ -10,7 +10,8 @@ namespace Wiber.PowerShell.Groups;
 /// <remarks>
 /// Running workers follow the new policy, and the values that you omit stay. A queue without a policy gets one; see New-WiberQueue.
 ///
-/// With only -MaxRunning, the cmdlet sets no policy, and creates a queue that does not exist. Jobs that are already running finish.
+/// With only -MaxRunning, the cmdlet sets no policy, and creates a queue that does not exist, with a warning. Jobs that are
+/// already running finish.
 /// </remarks>
 /// <example>
 /// <code>Set-WiberConsumerGroup render -MaxRunning 4</code>
@@ -72,7 +73,7 @@ public sealed class SetWiberConsumerGroupCommand : QueuePolicyCommand
         bool setsLimit = IsSpecified(nameof(MaxRunning));
         bool setsPolicy = !setsLimit || Policy != new QueuePolicy();
         string operation = setsLimit ? $"Set {(setsPolicy ? "policy, and " : "")}MaxRunning to {MaxRunning}" : "Set policy";
-        if (!ShouldProcess($"group {name}, cluster of {connection.ConfigOrAddresses}", operation))
+        if (!ShouldProcess($"queue {name}, cluster of {connection.ConfigOrAddresses}", operation))
         {
             return;
         }
@@ -84,10 +85,15 @@ public sealed class SetWiberConsumerGroupCommand : QueuePolicyCommand
         }
 
         GroupDescription? group = setsLimit ? Await(token => connection.Client.LimitQueueAsync(name, MaxRunning, token)) : null;
+        if (group is { } limited)
+        {
+            Advise(Await(token => connection.Client.FindCreationWarningAsync(limited, token)));
+        }
+
         if (PassThru)
         {
             group ??= Await(token => connection.Client.GetGroupAsync(name, token));
-            WriteObject(new WiberConsumerGroup(group, connection.ConfigOrAddresses));
+            WriteObject(new WiberConsumerGroup(group, connection.ConfigOrAddresses).ToOutput(this));
         }
     }
 }

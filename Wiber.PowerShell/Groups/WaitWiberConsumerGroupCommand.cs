@@ -8,6 +8,7 @@ using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Handlers;
 using Wiber.PowerShell.Parameters;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Groups;
 
@@ -71,14 +72,14 @@ public sealed class WaitWiberConsumerGroupCommand : ClusterCommand
                 GroupDescription group = Await(token => WaitAsync(connection, name, token));
                 if (PassThru)
                 {
-                    WriteObject(new WiberConsumerGroup(group, connection.ConfigOrAddresses));
+                    WriteObject(new WiberConsumerGroup(group, connection.ConfigOrAddresses).ToOutput(this));
                 }
             });
         }
     }
 
     private static string DescribeLag(GroupDescription group) =>
-        $"{group.Lag} {(group.Lag == 1 ? "message is" : "messages are")} unfinished"
+        $"{group.Lag} {(group.Jobs is null ? "message" : "job")}{(group.Lag == 1 ? " is" : "s are")} unfinished"
         + (group.Jobs is { } jobs ? $" ({jobs.Running} running, {jobs.Retrying} retrying)" : "");
 
     /// <summary>
@@ -122,6 +123,7 @@ public sealed class WaitWiberConsumerGroupCommand : ClusterCommand
         long start = Stopwatch.GetTimestamp();
         long highestLag = 0;
         int percent = -1;
+        string kind = Display.NounOf(this);
         while (true)
         {
             string? left;
@@ -134,7 +136,9 @@ public sealed class WaitWiberConsumerGroupCommand : ClusterCommand
                     return group;
                 }
 
-                left += group.Paused ? ", and the group is paused" : group.Members.Count == 0 ? ", and the group has no members" : "";
+                (kind, string members) = group.Jobs is null ? ("group", "members") : ("queue", "workers");
+                left += group.Paused ? $", and the {kind} is paused"
+                    : group.Members.Count == 0 ? $", and the {kind} has no {members}" : "";
                 highestLag = Math.Max(highestLag, group.Lag);
                 percent = group.Lag == 0 ? -1 : (int)(100 * (highestLag - group.Lag) / highestLag);
             }
@@ -144,12 +148,12 @@ public sealed class WaitWiberConsumerGroupCommand : ClusterCommand
                 left = error.LocalMessage;
             }
 
-            Progress($"Waiting for group {name}", left, percent);
+            Progress($"Waiting for {kind} {name}", left, percent);
             if (Stopwatch.GetElapsedTime(start) >= (TimeSpan)Timeout)
             {
                 throw new CommandException(
                     new Failure("Timeout", ErrorCategory.OperationTimeout, "Check the consumers, or increase -Timeout."),
-                    $"group {name} did not finish within {((TimeSpan)Timeout).TotalSeconds:0.###} s: {left}");
+                    $"{kind} {name} did not finish within {((TimeSpan)Timeout).TotalSeconds:0.###} s: {left}");
             }
 
             await Task.Delay(PollInterval, token).ConfigureAwait(false);

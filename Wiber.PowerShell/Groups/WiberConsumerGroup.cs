@@ -1,6 +1,9 @@
+using System.Globalization;
+using System.Management.Automation;
 using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Groups;
 
@@ -21,6 +24,12 @@ public sealed class WiberConsumerGroup
     /// <summary>Empty, Rebalancing or Stable.</summary>
     public GroupState State => Enum.TryParse(_group.State, ignoreCase: true, out GroupState state) ? state : GroupState.Unknown;
 
+    /// <summary>
+    /// The status that all front ends show: Paused or Failing; otherwise Idle, Unattended or Active for a queue, and the State of
+    /// a group.
+    /// </summary>
+    public string Status => CultureInfo.InvariantCulture.TextInfo.ToTitleCase(_group.DisplayState);
+
     /// <summary>Wiber, Queue, or Kafka if its members are Kafka clients.</summary>
     public GroupKind Kind => Enum.TryParse(_group.Kind, ignoreCase: true, out GroupKind kind) ? kind : GroupKind.Wiber;
 
@@ -29,6 +38,11 @@ public sealed class WiberConsumerGroup
 
     /// <summary>The jobs of a queue that are neither running nor retrying, including the postponed ones; null for other groups.</summary>
     public long? Waiting => _group.Jobs?.Waiting;
+
+    /// <summary>
+    /// The jobs of a queue in the state Waiting, which other front ends count as waiting; null for other groups.
+    /// </summary>
+    public long? WaitingNow => QueueSummary.Of(_group)?.Waiting;
 
     /// <summary>The postponed and delayed jobs of a queue; null for other groups.</summary>
     public long? Postponed => _group.Jobs?.Postponed;
@@ -47,6 +61,9 @@ public sealed class WiberConsumerGroup
 
     /// <summary>The jobs of a queue that were cancelled or deleted; null for other groups.</summary>
     public long? Cancelled => _group.Jobs?.Cancelled;
+
+    /// <summary>The number of a queue's workers; null for other groups.</summary>
+    public int? Workers => QueueSummary.Of(_group)?.Workers;
 
     /// <summary>The limit of a queue's running jobs, or null. See Set-WiberConsumerGroup.</summary>
     public int? MaxRunning => _group.Jobs?.MaxRunning;
@@ -89,6 +106,20 @@ public sealed class WiberConsumerGroup
 
     /// <summary>Its name.</summary>
     public override string ToString() => Group;
+
+    /// <summary>
+    /// Selects the view by the name that the cmdlet was called with, because all rows of a table need the same one.
+    /// </summary>
+    internal PSObject ToOutput(PSCmdlet cmdlet)
+    {
+        var output = PSObject.AsPSObject(this);
+        if (Display.IsForQueues(cmdlet))
+        {
+            output.TypeNames.Insert(0, $"{typeof(WiberConsumerGroup)}#Queue");
+        }
+
+        return output;
+    }
 }
 
 /// <summary>What the members of a consumer group are.</summary>

@@ -10,7 +10,7 @@ namespace Wiber.PowerShell.Handlers;
 /// <summary>Gets the handlers of the current session, with their throughput, failures, lag and recent output.</summary>
 /// <remarks>
 /// The Output and Warnings properties each hold the last 100 entries that the script block wrote, as text of up to 1,000 characters,
-/// with the time and the message's partition and offset.
+/// with the time and the job or message.
 ///
 /// A handler of problems has the topic (problems), and its Lag is the number of alerts that it has yet to deliver.
 /// If a topic has no handler, the cmdlet returns nothing for it and does not report an error.
@@ -97,12 +97,12 @@ public sealed class UnregisterWiberHandlerCommand : WiberCommand
             Guard(name, () => throw new CommandException(
                 new Failure(
                     "UnknownHandler", ErrorCategory.ObjectNotFound, "Run Get-WiberHandler to list the handlers.", EndsPipeline: false),
-                $"this session has no handler with the ID or topic \"{name}\""));
+                $"this session has no handler with the ID, queue or topic \"{name}\""));
         }
 
         foreach (IHandlerRun run in found)
         {
-            if (ShouldProcess($"handler {run.Id} of topic {run.Topic}", "Unregister"))
+            if (ShouldProcess($"handler {run.Id} of {run.Source}", "Unregister"))
             {
                 _chosen.Add(run);
             }

@@ -1,3 +1,5 @@
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Messages;
 
 namespace Wiber.PowerShell.Handlers;
@@ -7,6 +9,11 @@ public sealed class WiberHandlerLogEntry
 {
     /// <summary>When the script block wrote it.</summary>
     public DateTimeOffset Time { get; internal init; }
+
+    /// <summary>
+    /// The name of the job, or the position of the message, that was being processed; empty in the initialization script.
+    /// </summary>
+    public string Source { get; internal init; } = "";
 
     /// <summary>The partition of the message that was being processed, or -1 in the initialization script.</summary>
     public int Partition { get; internal init; }
@@ -29,12 +36,17 @@ internal sealed class HandlerLog
 
     private readonly Queue<WiberHandlerLogEntry> _entries = new();
 
+    /// <summary>Returns the name of a job, or the position of any other message.</summary>
+    public static string NameOf(Message message) =>
+        message.Job is null ? $"{message.Topic}[{message.Partition}]@{message.Offset}" : JobNames.Of(message);
+
     /// <summary>Adds a text that the script block wrote while it processed a message. Only the worker's log shows the prefix.</summary>
     public void Add(WiberMessage? message, string text, string prefix = "")
     {
         var entry = new WiberHandlerLogEntry
         {
             Time = DateTimeOffset.Now,
+            Source = message is null ? "" : NameOf(message.Stored),
             Partition = message?.Partition ?? -1,
             Offset = message?.Offset ?? -1,
             Text = Truncate(text),

@@ -72,6 +72,8 @@ internal sealed class HandlerRun : IHandlerRun
     /// <summary>The name in the registration. A queue that got its policy later can have a topic of another name.</summary>
     public required string Name { get; init; }
 
+    public string Source => _settings.IsQueue ? $"queue {Group}" : $"topic {Topic} ({Group})";
+
     public string[] Names => [Name, Topic];
 
     public string? JoinWarning => _consumer.Warning;
@@ -107,7 +109,7 @@ internal sealed class HandlerRun : IHandlerRun
         cmdlet.Advise(TextWarning.Take());
         if (Stall is { } stall)
         {
-            cmdlet.WriteWarning($"handler {Id} of topic {Topic}: {stall}");
+            cmdlet.WriteWarning($"handler {Id} of {Source}: {stall}");
         }
     }
 
@@ -133,6 +135,7 @@ internal sealed class HandlerRun : IHandlerRun
         return new WiberHandler
         {
             Id = Id,
+            Source = Source,
             Topic = Topic,
             Group = _consumer.Group,
             Member = _consumer.Member,
@@ -269,8 +272,8 @@ internal sealed class HandlerRun : IHandlerRun
     }
 }
 
-/// <summary>The values of -Parallel, -AsJson and -ShutdownGrace, and whether the content type selects the payloads to parse.</summary>
-internal sealed record HandlerSettings(int Parallel, bool AsJson, TimeSpan ShutdownGrace, bool RestoresObjects);
+/// <summary>The values of the parameters, and whether the content type selects the payloads to parse.</summary>
+internal sealed record HandlerSettings(bool IsQueue, int Parallel, bool AsJson, TimeSpan ShutdownGrace, bool RestoresObjects);
 
 /// <summary>A warning that is raised in the background, and written by the next cmdlet that shows the handler.</summary>
 internal sealed class PendingWarning(string text)

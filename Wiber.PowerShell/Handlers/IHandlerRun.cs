@@ -7,7 +7,10 @@ internal interface IHandlerRun
 {
     public int Id { get; }
 
-    /// <summary>The name that views and logs show.</summary>
+    /// <inheritdoc cref="WiberHandler.Source"/>
+    public string Source { get; }
+
+    /// <summary>The name that logs show.</summary>
     public string Topic { get; }
 
     /// <summary>The names that select it.</summary>

@@ -35,6 +35,8 @@ internal sealed class ProblemHandlerRun : IHandlerRun
     /// <summary>No topic can have this name.</summary>
     public string Topic => "(problems)";
 
+    public string Source => "problems";
+
     public string[] Names => [Topic];
 
     public required string Config { get; init; }
@@ -61,6 +63,7 @@ internal sealed class ProblemHandlerRun : IHandlerRun
     public Task<WiberHandler> DescribeAsync(CancellationToken cancellationToken) => Task.FromResult(new WiberHandler
     {
         Id = Id,
+        Source = Source,
         Topic = Topic,
         State =
             !Completion.IsCompleted ? HandlerState.Running : Completion.IsFaulted ? HandlerState.Failed : HandlerState.Stopped,

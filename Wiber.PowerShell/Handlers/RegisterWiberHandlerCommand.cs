@@ -392,7 +392,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
                 Await(script.AddRunspaceAsync);
             }
 
-            var settings = new HandlerSettings(Parallel, AsJson, (TimeSpan)ShutdownGrace, RestoresObjects: IsDeclared || FilePath is not null);
+            var settings = new HandlerSettings(
+                IsQueue, Parallel, AsJson, (TimeSpan)ShutdownGrace, RestoresObjects: IsDeclared || FilePath is not null);
             GroupConsumer consumer = Await(token => IsDeclared
                 ? GroupConsumer.JoinQueueAsync(client, Topic, queue => options = options with { Topics = queue.Topics, Start = queue.Start }, token)
                 : GroupConsumer.JoinAsync(client, GroupName, options, token));
@@ -514,10 +515,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     {
         if (_foreground is null)
         {
-            // This view has fixed widths. A table that measures its columns would not appear until a later -Wait ends.
-            var handler = PSObject.AsPSObject(Await(run.DescribeAsync));
-            handler.TypeNames.Insert(0, $"{typeof(WiberHandler)}#Registered");
-            WriteObject(handler);
+            WriteObject(Await(run.DescribeAsync));
         }
     }
 }

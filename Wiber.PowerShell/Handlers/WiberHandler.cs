@@ -6,6 +6,11 @@ public sealed class WiberHandler
     /// <summary>Its number.</summary>
     public int Id { get; internal init; }
 
+    /// <summary>
+    /// The source of its work: "queue reports", "topic orders (billing)" with the consumer group, or "problems".
+    /// </summary>
+    public string Source { get; internal init; } = "";
+
     /// <summary>The topic.</summary>
     public string Topic { get; internal init; } = "";
 

@@ -49,7 +49,7 @@ public static class WorkerSession
         {
             // The log of a service adds the time itself.
             string prefix = (ServiceLink.IsOpen ? "" : DateTime.Now.ToString("yyyy-MM-dd HH:mm:ss ", CultureInfo.InvariantCulture))
-                + (message is null ? "" : $"{message.Topic}[{message.Partition}]@{message.Offset} ");
+                + (message is null ? "" : $"{TerminalText.Escape(HandlerLog.NameOf(message))} ");
             string lines = prefix + PlainText.Of(text).ReplaceLineEndings(Environment.NewLine + prefix);
             Console.Error.WriteLine(Console.IsErrorRedirected ? lines : TerminalText.EscapeLines(lines));
         }

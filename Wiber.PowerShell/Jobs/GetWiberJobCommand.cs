@@ -1,5 +1,6 @@
 using System.Management.Automation;
 using Wiber.Client;
+using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.PowerShell.Completion;
@@ -53,8 +54,10 @@ public sealed class GetWiberJobCommand : ClusterCommand
     [NoScriptBlock]
     public string? Key { get; set; }
 
-    /// <summary>Selects the jobs with this message ID.</summary>
-    [Parameter(ParameterSetName = ByFilter)]
+    /// <summary>
+    /// Selects a job by its ID, or by any name that a front end shows, such as reports@41, reports/ID or …/row-17.
+    /// </summary>
+    [Parameter(Position = 1, ParameterSetName = ByFilter)]
     [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
@@ -135,6 +138,11 @@ public sealed class GetWiberJobCommand : ClusterCommand
         {
             WarnOnce(nameof(Run), missing.Detail);
         }
+
+        if (_count == 0 && Enum.GetNames<WiberJobState>().Contains(Id, StringComparer.OrdinalIgnoreCase))
+        {
+            AdviseOnce($"No job has the ID {Id}. To select jobs by their state, specify -State {Id}.");
+        }
     }
 
     private void WriteMatches(ClusterConnection connection)
@@ -150,13 +158,34 @@ public sealed class GetWiberJobCommand : ClusterCommand
         }
 
         var pattern = new NamePattern(Queue);
-        IEnumerable<string> listed = pattern.NeedsList
-            ? Await(connection.Client.GetGroupsAsync).Where(each => each.Kind == "queue").Select(each => each.Group).Where(pattern.IsMatch)
-            : [];
+        IEnumerable<string> listed = pattern.NeedsList ? JobSearch.ListQueues(this).Where(pattern.IsMatch) : [];
         foreach (string queue in listed.Union(pattern.Plain).Order(StringComparer.Ordinal))
         {
-            Guard(queue, () => WriteJobs(connection, queue));
+            Guard(queue, () => WriteQueueOrJob(connection, queue));
         }
+    }
+
+    private void WriteQueueOrJob(ClusterConnection connection, string name)
+    {
+        try
+        {
+            WriteJobs(connection, name);
+        }
+        catch (WiberApiException error)
+            when (error.Code == WiberErrorCodes.UnknownGroup && Id is null && JobSearch.IsIndirect(name))
+        {
+            QueueJob job = JobSearch.FindInAnyQueue(this, name);
+            if (Matches(job))
+            {
+                Write(connection, job);
+            }
+        }
+    }
+
+    private void Write(ClusterConnection connection, QueueJob job)
+    {
+        _count++;
+        WriteObject(new WiberJob(job, connection.ConfigOrAddresses));
     }
 
     private void WriteRun(ClusterConnection connection, WiberJobState? state)
@@ -165,8 +194,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
         long max = First - _count ?? long.MaxValue;
         foreach (QueueJob job in max == 0 ? [] : JobList.Read(this, $"run {Run}", token => jobs.ListAsync(max, token)))
         {
-            _count++;
-            WriteObject(new WiberJob(job, connection.ConfigOrAddresses));
+            Write(connection, job);
         }
     }
 
@@ -175,8 +203,13 @@ public sealed class GetWiberJobCommand : ClusterCommand
         long before = _count;
         foreach (QueueJob job in Find(connection, queue))
         {
-            _count++;
-            WriteObject(new WiberJob(job, connection.ConfigOrAddresses));
+            Write(connection, job);
+        }
+
+        if (_count == before && Piped?.Message is null && (After ?? Before ?? Run) is null && Id is not null
+            && JobSearch.FindIndirect(this, queue, Id) is { } named && Matches(named))
+        {
+            Write(connection, named);
         }
 
         // In a pipeline to Wait-WiberJob, the empty list would look like finished work.
@@ -202,7 +235,8 @@ public sealed class GetWiberJobCommand : ClusterCommand
             }
 
             _check.Run(this, topic, partition, offset);
-            return ReadOne(PipedJob.ToRange(Piped, topic, partition, offset)).Where(Matches);
+            return ReadOne(PipedJob.ToRange(Piped, topic, partition, offset))
+                .Where(job => Matches(job) && (Id ?? job.Id) == job.Id);
         }
 
         return State?.Distinct().SelectMany(state => List(queue, state)) ?? List(queue, null);
@@ -211,7 +245,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
     }
 
     private bool Matches(QueueJob job) =>
-        _count != First && (Key ?? job.Key) == job.Key && (Id ?? job.Id) == job.Id && State?.Contains(WiberJob.StateOf(job)) != false;
+        _count != First && (Key ?? job.Key) == job.Key && State?.Contains(WiberJob.StateOf(job)) != false;
 
     private IEnumerable<QueueJob> List(string queue, WiberJobState? state) =>
         JobList.Read(this, queue, ToFilter(state), First - _count ?? long.MaxValue);

@@ -18,7 +18,7 @@ namespace Wiber.PowerShell.Jobs;
 /// discarded. A job that is done or expired causes an error. With -Run, the cmdlet cancels the unfinished and dead jobs of a run
 /// in all queues, so that a job that waits for the run does not start.
 ///
-/// Remove-WiberJob is an alias. There is no Clear-WiberQueue: to empty a queue, pipe Get-WiberJob to this cmdlet.
+/// Remove-WiberJob is an alias. To empty a queue, pipe Get-WiberJob to this cmdlet.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberJob render -State Postponed | Stop-WiberJob -WhatIf</code>
@@ -95,7 +95,7 @@ public sealed class RestartWiberJobCommand : RunCommand
 /// Publishes jobs, waits for them, and returns those that did not succeed.
 /// </example>
 /// <example>
-/// <code>Wait-WiberJob render -Topic videos -Offset 0 -Timeout 10m</code>
+/// <code>Wait-WiberJob render videos@0 -Timeout 10m</code>
 /// Waits up to ten minutes for one job.
 /// </example>
 [Cmdlet(VerbsLifecycle.Wait, "WiberJob", DefaultParameterSetName = ByPosition)]
@@ -107,7 +107,7 @@ public sealed class WaitWiberJobCommand : RunCommand
 
     /// <summary>Specifies the queue. A piped job supplies its own.</summary>
     [Parameter(Mandatory = true, Position = 0, ParameterSetName = ByPosition, ValueFromPipelineByPropertyName = true)]
-    [Parameter(Mandatory = true, Position = 0, ParameterSetName = nameof(Id), ValueFromPipelineByPropertyName = true)]
+    [Parameter(Position = 0, ParameterSetName = nameof(Id), ValueFromPipelineByPropertyName = true)]
     [Parameter(Mandatory = true, Position = 0, ParameterSetName = nameof(Key), ValueFromPipelineByPropertyName = true)]
     [Parameter(Mandatory = true, Position = 0, ParameterSetName = nameof(All), ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(GroupCompleter))]
@@ -136,8 +136,15 @@ public sealed class WaitWiberJobCommand : RunCommand
 
     internal override void ProcessInput()
     {
-        HandlerList.Watch(WholeRun || Run is not null ? null : Queue);
-        base.ProcessInput();
+        try
+        {
+            base.ProcessInput();
+        }
+        finally
+        {
+            // Only now is the queue known of a job that was named without one.
+            HandlerList.Watch(WholeRun || Run is not null ? null : Queue);
+        }
     }
 
     internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token) =>
@@ -161,20 +168,21 @@ public sealed class WaitWiberJobCommand : RunCommand
         }
     }
 
-    private protected override void ProcessMatches(ClusterConnection connection)
+    private protected override void ProcessMatches(ClusterConnection connection, string? id)
     {
         if (WholeRun)
         {
-            base.ProcessMatches(connection);
+            base.ProcessMatches(connection, id);
             return;
         }
 
         JobControl control = CreateControl(connection, Queue);
         IReadOnlyList<QueueJob>? ended = null;
-        Guard(Queue, () => ended = Await(token => control.WaitAsync(new JobFilter { Key = Key, Id = Id }, (TimeSpan?)Timeout, token)));
+        Guard(Queue, () => ended = Await(
+            token => control.WaitAsync(new JobFilter { Key = Key, Id = id }, (TimeSpan?)Timeout, token)));
         if (ended is not null)
         {
-            RequireMatch(ended.Count);
+            RequireMatch(connection, id, ended.Count);
             WriteObject(ended.Select(job => new WiberJob(job, connection.ConfigOrAddresses)), enumerateCollection: true);
         }
     }
@@ -198,19 +206,22 @@ public abstract class JobCommand : ClusterCommand
 {
     private protected const string ByPosition = "Position";
 
+    internal static readonly Failure NoMatch =
+        new("UnknownMessage", ErrorCategory.ObjectNotFound, "Run Get-WiberJob to list the jobs.");
+
     private readonly List<(ClusterConnection Connection, string Queue, JobRange Job, bool IsUrgent)> _jobs = [];
     private readonly RecreatedTopicCheck _check = new();
 
     /// <summary>Specifies the queue. A piped job supplies its own.</summary>
     [Parameter(Mandatory = true, Position = 0, ParameterSetName = ByPosition, ValueFromPipelineByPropertyName = true)]
-    [Parameter(Mandatory = true, Position = 0, ParameterSetName = nameof(Id), ValueFromPipelineByPropertyName = true)]
+    [Parameter(Position = 0, ParameterSetName = nameof(Id), ValueFromPipelineByPropertyName = true)]
     [Parameter(Mandatory = true, Position = 0, ParameterSetName = nameof(Key), ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(GroupCompleter))]
     [ValidateNotNullOrEmpty]
     public string Queue { get; set; } = "";
 
     /// <summary>Specifies the topic of the job.</summary>
-    [Parameter(Mandatory = true, ParameterSetName = ByPosition, ValueFromPipelineByPropertyName = true)]
+    [Parameter(ParameterSetName = ByPosition, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(TopicCompleter))]
     [ValidateNotNullOrEmpty]
     public string Topic { get; set; } = "";
@@ -222,13 +233,16 @@ public abstract class JobCommand : ClusterCommand
     public int Partition { get; set; }
 
     /// <summary>Specifies the offset of the job.</summary>
-    [Parameter(Mandatory = true, ParameterSetName = ByPosition, ValueFromPipelineByPropertyName = true)]
+    [Parameter(ParameterSetName = ByPosition, ValueFromPipelineByPropertyName = true)]
     [ValidateRange(0, long.MaxValue)]
     [NotBlank]
     public long Offset { get; set; }
 
-    /// <summary>Selects the job with this message ID.</summary>
-    [Parameter(Mandatory = true, ParameterSetName = nameof(Id))]
+    /// <summary>
+    /// Selects a job by its ID, or by any name that a front end shows, such as reports@41, reports/ID or …/row-17. Without
+    /// -Queue, exactly one queue must have the job.
+    /// </summary>
+    [Parameter(Mandatory = true, Position = 1, ParameterSetName = nameof(Id))]
     [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
@@ -268,7 +282,14 @@ public abstract class JobCommand : ClusterCommand
                 throw piped.Reject($"-{ParameterSetName} would search its queue");
             }
 
-            ProcessMatches(connection);
+            Queue = Queue.Length > 0 ? Queue : JobSearch.FindInAnyQueue(this, Id!).Queue;
+            ProcessMatches(connection, Id);
+            return;
+        }
+
+        if (!IsSpecified(nameof(Topic)) || !IsSpecified(nameof(Offset)))
+        {
+            ProcessName(connection);
             return;
         }
 
@@ -281,7 +302,8 @@ public abstract class JobCommand : ClusterCommand
         }
 
         _check.Run(this, Topic, Partition, Offset);
-        Add(connection, PipedJob.ToRange(Piped, Topic, Partition, Offset), Piped?.Find(nameof(WiberJob.WaitsFor)) as string);
+        JobRange job = PipedJob.ToRange(Piped, Topic, Partition, Offset);
+        Add(connection, job, Piped?.Find(nameof(WiberJob.Id)) as string, Piped?.Find(nameof(WiberJob.WaitsFor)) as string);
     }
 
     internal override void End()
@@ -301,30 +323,33 @@ public abstract class JobCommand : ClusterCommand
     private protected JobControl CreateControl(ClusterConnection connection, string queue) =>
         new(connection.Client, queue, ProgressOf($"Waiting for queue {queue}")) { Warn = Warn, OnFailedAttempt = PostAdvice };
 
-    private protected void RequireMatch(int count)
+    /// <summary>If no job has the ID, it may be another name of a job.</summary>
+    private protected void RequireMatch(ClusterConnection connection, string? id, int count)
     {
-        if (count == 0 && (Id is not null || RequiresKeyMatch))
+        if (count > 0 || (id is null && !RequiresKeyMatch))
         {
-            throw new CommandException(
-                new Failure("UnknownMessage", ErrorCategory.ObjectNotFound, "Run Get-WiberJob to list the jobs."),
-                $"queue {Queue} has no job with the {(Id is null ? "key" : "ID")} \"{Id ?? Key}\"",
-                Id ?? Key);
+            return;
         }
+
+        QueueJob job = (id is null ? null : JobSearch.FindIndirect(this, Queue, id)) ?? throw new CommandException(
+            NoMatch, $"queue {Queue} has no job with the {(id is null ? "key" : "ID")} \"{id ?? Key}\"", id ?? Key);
+        Add(connection, job.ToRange(), job.Id, job.WaitsFor);
     }
 
-    private protected virtual void ProcessMatches(ClusterConnection connection)
+    private protected virtual void ProcessMatches(ClusterConnection connection, string? id)
     {
         int count = 0;
-        foreach (QueueJob job in JobList.Read(this, Queue, new JobFilter { Key = Key, Id = Id }, long.MaxValue))
+        foreach (QueueJob job in JobList.Read(this, Queue, new JobFilter { Key = Key, Id = id }, long.MaxValue))
         {
             count++;
-            if (Id is not null || Operation is null || job.Status is not (JobStatus.Done or JobStatus.Cancelled or JobStatus.Expired))
+            if (id is not null || Operation is null
+                || job.Status is not (JobStatus.Done or JobStatus.Cancelled or JobStatus.Expired))
             {
-                Add(connection, job.ToRange(), job.WaitsFor);
+                Add(connection, job.ToRange(), job.Id, job.WaitsFor);
             }
         }
 
-        RequireMatch(count);
+        RequireMatch(connection, id, count);
     }
 
     private protected virtual void Apply(ClusterConnection connection, JobControl control, JobRange[] jobs)
@@ -341,6 +366,30 @@ public abstract class JobCommand : ClusterCommand
             JobRange[] page = jobs[done..Math.Min(done + pageSize, jobs.Length)];
             WriteResults(connection, control, Await(token => ApplyAsync(control, page, token)));
         }
+    }
+
+    /// <summary>Handles a call without a position, whose only argument may name a job instead of a queue.</summary>
+    private void ProcessName(ClusterConnection connection)
+    {
+        if (MyInvocation.ExpectingInput || IsSpecified(nameof(Topic))
+            || IsSpecified(nameof(Partition)) || IsSpecified(nameof(Offset)))
+        {
+            throw CommandException.InvalidArgument(
+                "the position of a job needs a topic and an offset", "Pipe in jobs, or specify an ID.", Piped?.Current);
+        }
+
+        string name = Queue;
+        if (JobSearch.ListQueues(this).Contains(name))
+        {
+            string command = MyInvocation.InvocationName;
+            throw CommandException.InvalidArgument(
+                $"specify a job of queue {name}, as in {command} {name} ID, or select several: Get-WiberJob {name} | {command}",
+                "Specify an ID, or pipe in jobs.",
+                name);
+        }
+
+        Queue = JobSearch.FindInAnyQueue(this, name).Queue;
+        ProcessMatches(connection, name);
     }
 
     private void WriteResults(ClusterConnection connection, JobControl control, IReadOnlyList<QueueJob> states)
@@ -366,10 +415,11 @@ public abstract class JobCommand : ClusterCommand
         }
     }
 
-    private void Add(ClusterConnection connection, JobRange job, string? waitsFor)
+    private void Add(ClusterConnection connection, JobRange job, string? id, string? waitsFor)
     {
-        string position = $"{job.Topic}[{job.Partition}]@{job.Offset}";
-        if (Operation is null || ShouldProcess($"job {position} of queue {Queue}, cluster of {connection.ConfigOrAddresses}", Operation))
+        if (Operation is null
+            || ShouldProcess(
+                $"job {JobNames.Of(id, job)} of queue {Queue}, cluster of {connection.ConfigOrAddresses}", Operation))
         {
             // Cancelling the other jobs of a run first would start the jobs that wait for it.
             _jobs.Add((connection, Queue, job, IsUrgent: waitsFor is not null && Operation is not null));

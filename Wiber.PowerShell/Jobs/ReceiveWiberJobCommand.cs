@@ -65,12 +65,11 @@ public sealed class ReceiveWiberJobCommand : JobCommand
 
     internal override void ProcessInput()
     {
+        base.ProcessInput();
         if (Wait)
         {
             HandlerList.Watch(Queue);
         }
-
-        base.ProcessInput();
     }
 
     internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token) =>
@@ -102,18 +101,18 @@ public sealed class ReceiveWiberJobCommand : JobCommand
         }
         catch (Exception error) when (error is InvalidDataException or FormatException)
         {
-            Fail(Incomplete, $"cannot deserialize the output of job {job}: {error.Message}");
+            Fail(Incomplete, $"cannot deserialize the output of job {job.Job}: {error.Message}");
         }
 
         if (output.Truncated)
         {
-            Fail(Incomplete, $"the output of job {job} is truncated; {JobOutput.Limits}");
+            Fail(Incomplete, $"the output of job {job.Job} is truncated; {JobOutput.Limits}");
         }
 
         if (job.State != WiberJobState.Done)
         {
             string reason = state.LastError is { } last ? $": {JobError.Summarize(last, JobError.CharsMax)}" : "";
-            Fail(Missing, $"job {job} is {state.State}{reason}", cause);
+            Fail(Missing, $"job {job.Job} is {state.State}{reason}", cause);
         }
 
         void Fail(Failure failure, string message, Exception? inner = null) =>
@@ -129,7 +128,7 @@ public sealed class ReceiveWiberJobCommand : JobCommand
         }
         catch (Exception error) when (error is XmlException or CryptographicException or FormatException)
         {
-            string message = $"cannot deserialize a record in the output of job {job}: {error.Message}";
+            string message = $"cannot deserialize a record in the output of job {job.Job}: {error.Message}";
             Tell(new CommandException(Incomplete, message), Incomplete, job);
             return null;
         }

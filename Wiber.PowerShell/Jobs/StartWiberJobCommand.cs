@@ -109,7 +109,9 @@ public sealed class StartWiberJobCommand : ClusterCommand
     [Alias("A")] // -After would make this abbreviation ambiguous.
     public object? At { get; set; }
 
-    /// <summary>Specifies the parent, whose run the jobs join: $_ in a handler, a job, or QUEUE/ID.</summary>
+    /// <summary>
+    /// Specifies the parent, whose run the jobs join: $_ in a handler, a job, QUEUE/ID, or another name of a job.
+    /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNullOrEmpty]
@@ -215,10 +217,10 @@ public sealed class StartWiberJobCommand : ClusterCommand
     /// <summary>
     /// Identifies a job by its type name, because a row that is passed by mistake can have a queue and an ID too.
     /// </summary>
-    private static string NameOf(object parent)
+    private string NameOf(object parent)
     {
         var given = PSObject.AsPSObject(parent);
-        return given.BaseObject as string
+        return (given.BaseObject is string text ? Resolve(text) : null)
             ?? (given.BaseObject as WiberGroupMessage)?.Stored.JobName
             ?? (IsA<WiberJob>() ? NameWith(nameof(WiberJob.Queue))
             : IsA<WiberGroupMessage>() ? NameWith(nameof(WiberGroupMessage.Group))
@@ -229,6 +231,19 @@ public sealed class StartWiberJobCommand : ClusterCommand
         bool IsA<T>() => given.TypeNames is [var name, ..] && name.EndsWith(typeof(T).FullName!, StringComparison.Ordinal);
         string NameWith(string queue) =>
             ParentJob.NameOf($"{given.Properties[queue]?.Value}", $"{given.Properties[nameof(Id)]?.Value}");
+    }
+
+    /// <summary>A node takes only QUEUE/ID, and reports a parent that does not exist.</summary>
+    private string Resolve(string name)
+    {
+        if (ParentJob.Split(name) is not null && JobNames.ParseHandle(name) is null
+            && !name.Contains(JobNames.Ellipsis, StringComparison.Ordinal))
+        {
+            return name;
+        }
+
+        QueueJob job = JobSearch.FindInAnyQueue(this, name);
+        return ParentJob.NameOf(job.Queue, job.Id ?? name);
     }
 
     private ParentJob? ReadParent() =>

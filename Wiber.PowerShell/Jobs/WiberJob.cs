@@ -16,6 +16,11 @@ public sealed class WiberJob
 
     internal WiberJob(QueueJob job, string config) => (_job, Config) = (job, config);
 
+    /// <summary>
+    /// The name that all front ends show and accept: the ID that the producer assigned, or else a handle such as videos@41.
+    /// </summary>
+    public string Job => JobNames.Of(_job);
+
     /// <summary>The state of the job.</summary>
     public WiberJobState State => StateOf(_job);
 

@@ -1,6 +1,7 @@
 using System.Management.Automation;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -45,7 +46,9 @@ public sealed class GetWiberDeadLetterCommand : MessageReadCommand
         }
         else if (!WriteLetters(connection, group: null) && FindDeadTopics(connection, [Topic]) is [var deadTopic])
         {
-            WriteWarning($"The messages that failed in topic {Topic} are in another topic. Run Get-WiberDeadLetter {deadTopic}.");
+            WriteWarning(Await(token => OwnTopics.ReadAsync(connection.Client, token)).FindQueue(Topic) is { } queue
+                ? $"{queue} is a queue. To list its dead jobs, run Get-WiberJob {queue} -State Dead."
+                : $"The messages that failed in topic {Topic} are in another topic. Run Get-WiberDeadLetter {deadTopic}.");
         }
     });
 

@@ -49,6 +49,9 @@ public sealed class WiberNode
     /// </summary>
     public StorageStatus? Storage { get; init; }
 
+    /// <summary>The space that the node uses: <see cref="DiskBytes"/> and its state store.</summary>
+    public long? UsedBytes => Storage?.DiskBytes + Storage?.StateBytes;
+
     /// <summary>The part of <see cref="DiskBytes"/> that holds readable messages.</summary>
     public long? LiveBytes => Storage?.LiveBytes;
 

@@ -104,7 +104,7 @@ internal sealed class PipelineInput
     };
 
     private static ObjectKind KindOf(PSObject input) =>
-        input.TypeNames.FirstOrDefault()?.Replace("Deserialized.", "", StringComparison.Ordinal) switch
+        input.TypeNames.FirstOrDefault()?.Replace("Deserialized.", "", StringComparison.Ordinal).Split('#')[0] switch
         {
             "Wiber.PowerShell.Cluster.WiberCluster" => ObjectKind.Cluster,
             "Wiber.PowerShell.Nodes.WiberNode" => ObjectKind.Node,
@@ -112,7 +112,7 @@ internal sealed class PipelineInput
             "Wiber.PowerShell.Schedules.WiberSchedule" => ObjectKind.Schedule,
             "Wiber.PowerShell.Setup.WiberWorker" => ObjectKind.Worker,
             "Wiber.PowerShell.Groups.WiberConsumerGroup" => ObjectKind.Group,
-            "Wiber.PowerShell.Handlers.WiberHandler" or "Wiber.PowerShell.Handlers.WiberHandler#Registered" => ObjectKind.Handler,
+            "Wiber.PowerShell.Handlers.WiberHandler" => ObjectKind.Handler,
             "Wiber.PowerShell.Tokens.WiberToken" or "Wiber.PowerShell.Tokens.WiberNewToken" => ObjectKind.Token,
             "Wiber.PowerShell.Tokens.WiberQuota" => ObjectKind.Token,
             _ => input.Properties.Take(2).ToArray() is [{ Name: "Config" }] ? ObjectKind.Cluster : ObjectKind.Other,

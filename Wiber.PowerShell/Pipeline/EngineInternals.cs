@@ -112,6 +112,11 @@ internal static class EngineInternals
     public static bool IsSatisfied(ICommandRuntime runtime) =>
         UpstreamStop!.DeclaringType!.IsInstanceOfType(((ExceptionDispatchInfo?)Read(runtime, Processor, Error))?.SourceException);
 
+    /// <summary>
+    /// Returns the cmdlet that receives a cmdlet's output, or null if a variable, a function or a program does.
+    /// </summary>
+    public static PSCmdlet? FindReceiver(ICommandRuntime runtime) => Read(runtime, OutputPipe, Downstream, Command) as PSCmdlet;
+
     /// <summary>Returns the cmdlets that a cmdlet's output reaches, also through the function or script that calls it.</summary>
     public static IEnumerable<PSCmdlet> FindDownstream(ICommandRuntime runtime)
     {

@@ -15,7 +15,7 @@ namespace Wiber.PowerShell.Schedules;
 /// exists with the same settings. A piped schedule is copied to the connected cluster, or to that of -Config. It keeps the
 /// settings and message parts that you do not specify. The cmdlet shows the next three runs in the time zone of the schedule.
 ///
-/// There is no Set-WiberSchedule. To change a schedule, pipe it to this cmdlet with -Force and the new values.
+/// To change a schedule, pipe it to this cmdlet with -Force and the new values.
 /// </remarks>
 /// <example>
 /// <code>New-WiberQueue reports

@@ -28,6 +28,11 @@ public sealed class WiberTime
     /// <summary>Synchronized minus wall clock.</summary>
     public TimeSpan Offset => FromMicroseconds(_time.OffsetUs);
 
+    /// <summary>
+    /// How far the wall clock is ahead of cluster time, as all front ends show it: the negated <see cref="Offset"/>.
+    /// </summary>
+    public TimeSpan WallAhead => FromMicroseconds(_time.WallAheadUs);
+
     /// <summary>How far the synchronized clock can be from cluster time; null while it is not synchronized.</summary>
     public TimeSpan? Bound => FromMicroseconds(_time.BoundUs);
 

@@ -1,9 +1,11 @@
 using System.Management.Automation;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Parameters;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Topics;
 
@@ -104,7 +106,12 @@ public sealed class WiberTopic
 }
 
 /// <summary>Gets topics with their partitions, message counts and settings.</summary>
-/// <remarks>A name that does not exist causes an error. A wildcard pattern that matches nothing does not.</remarks>
+/// <remarks>
+/// Without a name, the cmdlet does not display the topics in which queues keep their jobs, output and dead letters.
+/// Get-WiberTopic * displays them, and a variable or a pipeline always receives them.
+///
+/// A name that does not exist causes an error. A wildcard pattern that matches nothing does not.
+/// </remarks>
 /// <example>
 /// <code>Get-WiberTopic</code>
 /// Lists the topics.
@@ -144,11 +151,17 @@ public sealed class GetWiberTopicCommand : ClusterCommand
                 WriteWarning($"topic {topic.Topic} has offline partitions, whose messages are not counted");
             }
 
+            string[] folded =
+                Topic is null && Piped is not { Kind: ObjectKind.Group } && Display.IsDirect(this) ? FindOwn(connection, all) : [];
             WriteObject(
-                all.Where(topic => pattern.IsMatch(topic.Topic) && !pattern.Plain.Contains(topic.Topic))
+                all.ExceptBy([.. folded, .. pattern.Plain], topic => topic.Topic).Where(topic => pattern.IsMatch(topic.Topic))
                     .OrderBy(topic => topic.Topic, StringComparer.Ordinal)
                     .Select(topic => new WiberTopic(topic, connection.ConfigOrAddresses)),
                 enumerateCollection: true);
+            if (folded.Length > 0)
+            {
+                Say($"Topics of queues, not shown: {folded.Length}. See Get-WiberQueue, or Get-WiberTopic *");
+            }
         }
 
         foreach (string name in pattern.Plain)
@@ -156,5 +169,11 @@ public sealed class GetWiberTopicCommand : ClusterCommand
             Guard(name, () => WriteObject(
                 new WiberTopic(Await(token => connection.Client.GetTopicAsync(name, token)), connection.ConfigOrAddresses)));
         }
+    }
+
+    private string[] FindOwn(ClusterConnection connection, IEnumerable<TopicDescription> topics)
+    {
+        OwnTopics own = Await(token => OwnTopics.ReadAsync(connection.Client, token));
+        return [.. topics.Select(each => each.Topic).Where(topic => own.FindQueue(topic) is not null)];
     }
 }

@@ -1,19 +1,23 @@
 using System.Reflection;
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 
 namespace Wiber.PowerShell.Help;
 
 /// <summary>
-/// Rewrites the module's views so that they escape every value. PowerShell passes control sequences to the terminal and has no hook for
-/// its formatter, and the objects themselves must stay exact.
+/// Rewrites the module's views so that they escape every value, and fit it into its column. PowerShell passes control sequences
+/// to the terminal and has no hook for its formatter, and the objects themselves must stay exact.
 /// </summary>
-internal static class SafeViews
+internal static partial class SafeViews
 {
     /// <summary>PowerShell shows an object without a view as a table if it has at most this many properties.</summary>
     private const int TableColumnsMax = 4;
 
-    /// <summary>Scripts that emit colors. They show only states and numbers.</summary>
-    private static readonly string[] Painters = ["Shown]::State(", "Shown]::Node(", "$PSStyle"];
+    /// <summary>A column of this width holds any count or offset that occurs in practice.</summary>
+    private const int WholeNumberWidth = 10;
+
+    /// <summary>Scripts that emit colors. They escape their own text.</summary>
+    private static readonly string[] Painters = ["Shown]::State(", "Shown]::Node(", "Shown]::Health(", "$PSStyle"];
 
     public static XDocument Rewrite(XDocument formats, Assembly module)
     {
@@ -75,25 +79,56 @@ internal static class SafeViews
 
     private static void Escape(XElement view, XElement item, Type type)
     {
-        if (item.Element("ScriptBlock") is { } script && !Painters.Any(painter => script.Value.Contains(painter, StringComparison.Ordinal)))
+        XElement? header = item.Name == "TableColumnItem"
+            ? view.Descendants("TableColumnHeader").ElementAt(item.ElementsBeforeSelf().Count())
+            : null;
+        int? width = (int?)header?.Element("Width");
+        int? wrapWidth = view.Descendants("Wrap").Any() ? width : null;
+        if (item.Element("ScriptBlock") is { } script)
         {
-            script.Value = Escaped($"$({script.Value})");
+            bool paints = Painters.Any(painter => script.Value.Contains(painter, StringComparison.Ordinal));
+            script.Value = !paints ? Escaped(script.Value, wrapWidth)
+                : ShownCall().IsMatch(script.Value) ? ForEachMode(script.Value, script.Value)
+                : script.Value;
         }
-        else if (item.Element("PropertyName") is { } property && type.GetProperty(property.Value)?.PropertyType.IsValueType != true)
+        else if (item.Element("PropertyName") is { } property)
         {
-            property.ReplaceWith(new XElement("ScriptBlock", Escaped($"$_.{property.Value}")));
-            XElement labeled = item.Name == "TableColumnItem"
-                ? view.Descendants("TableColumnHeader").ElementAt(item.ElementsBeforeSelf().Count())
-                : item;
-            if (item.Name != "WideItem" && labeled.Element("Label") is null)
+            string value = $"$_.{property.Value}";
+            Type? kind = type.GetProperty(property.Value)?.PropertyType;
+            string? replacement = kind?.IsValueType != true ? Escaped(value, wrapWidth)
+                : (Nullable.GetUnderlyingType(kind) ?? kind) == typeof(long) && width < WholeNumberWidth
+                    ? Abbreviated(value, width.Value)
+                : null;
+            if (replacement is null)
             {
-                labeled.AddFirst(new XElement("Label", property.Value));
+                return;
+            }
+
+            property.ReplaceWith(new XElement("ScriptBlock", replacement));
+            if (item.Name != "WideItem" && (header ?? item).Element("Label") is null)
+            {
+                (header ?? item).AddFirst(new XElement("Label", property.Value));
             }
         }
     }
 
-    /// <summary>Constrained Language Mode cannot call the module's methods. The comma keeps a collection whole.</summary>
-    private static string Escaped(string value) =>
-        $"if ($ExecutionContext.SessionState.LanguageMode -eq 'FullLanguage') {{ , [{typeof(Shown).FullName}]::{nameof(Shown.Safe)}({value}) }} "
-        + $@"else {{ {value} -replace '[\p{{Cc}}\p{{Cf}}-[\n\t]]', '?' }}";
+    /// <summary>PowerShell would drop the leading digits of a number that exceeds its column.</summary>
+    private static string Abbreviated(string number, int width) =>
+        $"{number} -lt 1e{width} ? {number} : ({number} -lt 9e{width + 1} ? '{{0:0,}}K' : '{{0:0,,}}M') -f {number}";
+
+    /// <summary>The comma keeps a collection whole.</summary>
+    private static string Escaped(string value, int? wrapWidth)
+    {
+        string safe = $"[{typeof(Shown).FullName}]::{nameof(Shown.Safe)}($({value}))";
+        return ForEachMode(
+            wrapWidth is null ? $", {safe}" : $"[{typeof(Shown).FullName}]::{nameof(Shown.Wrap)}({safe}, {wrapWidth})", value);
+    }
+
+    /// <summary>Constrained Language Mode cannot call the module's methods, so it shows their first arguments.</summary>
+    private static string ForEachMode(string full, string value) =>
+        $"if ($ExecutionContext.SessionState.LanguageMode -eq 'FullLanguage') {{ {full} }} "
+        + $@"else {{ $({ShownCall().Replace(value, "$1")}) -replace '[\p{{Cc}}\p{{Cf}}-[\n\t]]', '?' }}";
+
+    [GeneratedRegex(@"\[Wiber\.PowerShell\.Shown\]::\w+\(([^,()]+)[^()]*\)")]
+    private static partial Regex ShownCall();
 }

@@ -317,7 +317,7 @@ Describe 'A handler' {
         $handler.Output.Text | Should -Be $PSScriptRoot, '@{price=5}', 'host', 'allowed'
         $handler.Warnings.Text | Should -Be 'first', 'second'
         $handler.LastWarning | Should -Be 'second'
-        $handler.Warnings | Out-String | Should -Match '\s0\s+0 first'
+        $handler.Warnings | Out-String | Should -Match '\[0\]@0 +first'
     }
 
     It 'keeps a bounded amount of output, also while the script block runs' {
@@ -341,6 +341,6 @@ Describe 'A handler' {
     }
 
     It 'that does not exist is named' {
-        { Unregister-WiberHandler nothing -ErrorAction Stop } | Should -Throw '*no handler with the ID or topic "nothing"*'
+        { Unregister-WiberHandler nothing -ErrorAction Stop } | Should -Throw '*no handler with the ID, queue or topic "nothing"*'
     }
 }

@@ -270,7 +270,7 @@ Describe 'The record of a job' {
             Register-WiberHandler earlier -Queue earlier { }
             [Console]::WriteLine('registered')
             Register-WiberHandler logged -Queue logged -Wait { 'a', 'b' -join [char] 10; Invoke-Expression 'Set-Variable x -WhatIf' }" 2>&1
-        $lines -match '\d\d:\d\d:\d\d.* logged\[0\]@0 [ab]$' | Should -HaveCount 2
+        $lines -match '\d\d:\d\d:\d\d.* logged@0 [ab]$' | Should -HaveCount 2
         "$lines" | Should -Match 'earlier +Running.*registered'
     }
 }

@@ -63,7 +63,7 @@ Describe 'A cluster of its own file' {
         New-ConfigFile $file
         Push-Location $folder
         try {
-            "$(Start-WiberCluster -Nodes 1 -Timeout 60 6>&1)" | Should -Be "cluster of $file"
+            "$(Start-WiberCluster -Nodes 1 -Timeout 60 6>&1)" | Should -BeLike "cluster of $file Started only of cluster own;*"
             (Get-WiberCluster).Config | Should -Be $file
         }
         finally {

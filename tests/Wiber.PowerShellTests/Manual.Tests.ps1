@@ -59,11 +59,12 @@ Describe 'The README' -Tag NotOnWine {
         $output = Invoke-PowerShell -NonInteractive @"
             Import-Module '$(Get-ModulePath)'
             `$ErrorActionPreference = 'Stop'
-            try { & '$TestDrive/Readme.ps1' | ForEach-Object { [string] (`$_.State ?? `$_) } } catch { `$_ | Out-String; exit 1 }
+            try { & '$TestDrive/Readme.ps1' *>&1 | ForEach-Object { (`$_ | Out-String -Width 80).Trim() } } catch { `$_ | Out-String; exit 1 }
 "@
         $LASTEXITCODE | Should -Be 0 -Because "$output"
         $output | Should -Contain '1000'
         $output -like 'Rendered *' | Should -HaveCount 2 -Because "$output"
+        "$output" | Should -Not -Match '\b(group|member|lag|partition|offset)'
     }
 
     It 'has a Pester scenario that passes' {

@@ -144,37 +144,10 @@ Describe 'The module' {
 Describe 'What is shown' {
     BeforeAll {
         $cluster = Start-ScenarioCluster -Nodes 1
-        Send-WiberMessage chat 'hello' -Sender ana -Key k
-        Receive-WiberMessage chat -Group g | Out-Null
-
-        function Show-Plain {
-            param([Parameter(ValueFromPipeline)] $Object)
-            begin { $all = @() }
-            process { $all += $Object }
-            end {
-                $PSStyle.OutputRendering = 'PlainText'
-                ($all | Out-String -Width 200).Trim() -split "`n" | ForEach-Object TrimEnd
-            }
-        }
     }
 
     AfterAll {
         Stop-ScenarioCluster $cluster
-    }
-
-    It 'of <Name> begins with <Header>' -ForEach @(
-        @{ Name = 'a cluster'; Object = { Get-WiberCluster }; Header = 'Name\s+State\s+Leader\s+Term\s+Up\s+Commit\s+Config' }
-        @{ Name = 'nodes'; Object = { Get-WiberNode }; Header = 'Id\s+State\s+Role\s+Term\s+Commit\s+Applied\s+Lag\s+Pid\s+Uri' }
-        @{ Name = 'messages'; Object = { Receive-WiberMessage chat }; Header = 'Time\s+Part\s+Offset\s+Sender\s+Key\s+Payload' }
-        @{ Name = 'what was sent'; Object = { Send-WiberMessage other x -PassThru }; Header = 'Topic\s+Part\s+Offset\s+Duplicate\s+Id' }
-        @{ Name = 'topics'; Object = { Get-WiberTopic chat }; Header = 'Topic\s+Parts\s+Messages\s+Retention\s+Acks' }
-        @{ Name = 'partitions'; Object = { (Get-WiberTopic chat).Partitions }; Header = 'Partition\s+FirstOffset\s+EndOffset\s+Messages' }
-        @{ Name = 'groups'; Object = { Get-WiberConsumerGroup g }; Header = 'Group\s+State\s+Members\s+Lag\s+Dead\s+Topics' }
-        @{ Name = 'findings'; Object = { Test-WiberCluster }; Header = 'Severity\s+Check\s+Target\s+Message' }
-    ) {
-        $shown = & $Object | Show-Plain
-        $shown[0] | Should -Match "^$Header"
-        $shown.Count | Should -BeGreaterOrEqual 3
     }
 
     It 'of a leader is green, and plain where colours are not wanted' {

@@ -217,7 +217,8 @@ Describe 'Wait-WiberConsumerGroup' {
         $release = [Threading.ManualResetEventSlim]::new()
         $handler = Register-WiberHandler $name { $null = ($using:release).Wait(60000); 1 / $_.Offset } @consumers -Attempts 1
         1..3 | Send-WiberMessage $name
-        { Wait-WiberConsumerGroup $name -Timeout 200ms -ErrorAction Stop } | Should -Throw '*3 messages are unfinished*' -ErrorId 'Timeout,*'
+        $left = "*3 $($_ -eq 'Queue' ? 'jobs' : 'messages') are unfinished*"
+        { Wait-WiberConsumerGroup $name -Timeout 200ms -ErrorAction Stop } | Should -Throw $left -ErrorId 'Timeout,*'
 
         $release.Set()
         ($handler | Wait-WiberConsumerGroup -Timeout 1m -PassThru).Lag | Should -Be 0
@@ -262,7 +263,7 @@ Describe 'A job' {
         } | Out-Null
         $sent = Send-WiberMessage steered x -Key k -PassThru
         Wait-Until { Get-WiberJob steered -State Postponed } -For 'the postponement'
-        Get-WiberConsumerGroup steered | Get-WiberJob | Out-String -Width 200 | Should -Match 'steered\[0\]@0 +Postponed'
+        Get-WiberConsumerGroup steered | Get-WiberJob | Out-String -Width 200 | Should -Match 'steered@0 +Postponed'
         { $sent | Wait-WiberJob steered -Timeout 50ms -ErrorAction Stop } | Should -Throw '*did not end*'
         { [pscustomobject]@{ Topic = 'steered'; Offset = '' } | Stop-WiberJob steered -ErrorAction Stop } | Should -Throw
         $sent | Stop-WiberJob steered -WhatIf

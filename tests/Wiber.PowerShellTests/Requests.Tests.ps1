@@ -155,7 +155,7 @@ Describe 'A schedule' {
         $message.Id, $message.Key, $message.Payload.Days | Should -Be $run.Id, 'k', 7
         Get-WiberSchedule lea* | Suspend-WiberSchedule -PassThru | Out-String -Width 200 | Should -Match 'leaps +paused'
         (Resume-WiberSchedule leap -PassThru).NextRun | Should -Be $created.NextRun
-        Get-WiberSchedule leap | Out-String -Width 200 | Should -Match 'leaps +\S+ \d\d:\d\d[+-]\d\d:\d\d'
+        Get-WiberSchedule leap | Out-String -Width 200 | Should -Match 'leaps +\d+-02-29 09:00:00\+09:00'
         Remove-WiberSchedule leap -Confirm:$false
         { Get-WiberSchedule leap -ErrorAction Stop } | Should -Throw -ErrorId '*UnknownSchedule*'
     }

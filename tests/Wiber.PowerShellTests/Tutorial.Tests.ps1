@@ -8,7 +8,7 @@ BeforeAll {
     # Removes what differs between runs: spacing, times, script locations, and everything about a node but its state.
     function ConvertTo-StableText {
         param([string] $Text)
-        $lines = $Text -split '\r?\n' -match '\w' -replace '\s+', ' ' -replace '^\d\d:\d\d:\d\d\.\d+', 'TIME' | ForEach-Object Trim
+        $lines = $Text -split '\r?\n' -match '\w' -replace '\s+', ' ' -replace '\d\d:\d\d(:\d\d\.\d+)?', 'TIME' | ForEach-Object Trim
         $lines = @($lines) -replace '^(at <ScriptBlock>), .*', '$1'
         $nodes = @($lines) -match '^n\d ' -replace '^n\d (\w+).*', '$1' | Sort-Object
         @(@($lines) -notmatch '^n\d ') + $nodes -join "`n"
@@ -38,7 +38,7 @@ Describe 'The tutorial' {
 
         $separator = 'end-of-step'
         $file = Join-Path $TestDrive 'Tutorial.ps1'
-        $steps | ForEach-Object { ". {`n$($_.Groups['code'].Value)} | Out-String -Width 140; '$separator'" } | Set-Content $file
+        $steps | ForEach-Object { ". {`n$($_.Groups['code'].Value)} | Out-String -Width 80; '$separator'" } | Set-Content $file
         $modules = Split-Path (Split-Path (Get-ModulePath))
         $output = Invoke-PowerShell -NewNetwork:$isIsolated @"
             (Get-PSProvider FileSystem).Home = '$TestDrive'

@@ -293,7 +293,7 @@ Describe 'A worker' {
             `$null = Register-WiberHandler $name -Queue $name -Attempts 1 { 'written' + [char] 7; throw 'broken' }
             Send-WiberMessage $name 5 -Id fifth -PassThru | Wait-WiberJob $name -Timeout 60 | Out-String -Width 200
             (Get-WiberHandler).Output | Out-String -Width 200"
-        "$lines" | Should -Match '\d\d:\d\d .* Dead +\S+ +5 +broken.* written\?'
+        "$lines" | Should -Match 'fifth +Dead +\d\d:\d\d +5 +broken.* fifth +written\?'
     }
 
     It 'runs, fails, postpones and commits jobs in Constrained Language Mode' {

@@ -33,10 +33,9 @@ internal sealed class JobLookup(WiberClient client, string queue)
         var found = new List<QueueJob>();
         foreach (string each in await ListQueuesAsync(client, cancellationToken).ConfigureAwait(false))
         {
-            if (await new JobLookup(client, each).TryFindAsync(name, cancellationToken).ConfigureAwait(false) is { } job)
+            if (await new JobLookup(client, each).TryReadAsync(name, cancellationToken).ConfigureAwait(false) is { } job)
             {
-                found.AddRange((await client.SendJobsAsync(each, "status", [job], cancellationToken).ConfigureAwait(false))
-                    .Where(state => state.Status != JobStatus.Unknown));
+                found.Add(job);
             }
         }
 
@@ -65,6 +64,29 @@ internal sealed class JobLookup(WiberClient client, string queue)
         await TryFindAsync(name, cancellationToken).ConfigureAwait(false)
         ?? JobNames.ParseHandle(name)
         ?? throw Unknown($"queue {queue} has no job \"{name}\"");
+
+    /// <summary>
+    /// Reads the named job. Returns null if the queue does not have it, or has not had a worker for its topic yet.
+    /// </summary>
+    /// <exception cref="WiberApiException">The name matches several jobs, or a request failed.</exception>
+    public async Task<QueueJob?> TryReadAsync(string name, CancellationToken cancellationToken)
+    {
+        if (await TryFindAsync(name, cancellationToken).ConfigureAwait(false) is not { } position || _topics is { Count: 0 })
+        {
+            return null;
+        }
+
+        try
+        {
+            return (await client.SendJobsAsync(queue, "status", [position], cancellationToken).ConfigureAwait(false))
+                .FirstOrDefault(job => job.Status != JobStatus.Unknown);
+        }
+        catch (WiberApiException error) when (error.Status is 400 or 404 or 409 && error.Code != WiberErrorCodes.UnknownGroup)
+        {
+            // The handle is past the end of its partition, or in one that does not exist.
+            return null;
+        }
+    }
 
     private static WiberApiException Unknown(string text) => new(WiberErrorCodes.UnknownJob, 404, TerminalText.Escape(text));
 

@@ -1,0 +1,39 @@
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
+using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Errors;
+
+namespace Wiber.PowerShell.Jobs;
+
+/// <summary>Finds a job by any name that a front end shows.</summary>
+internal static class JobSearch
+{
+    /// <summary>Whether a name can be something other than an ID: a handle, QUEUE/ID, or a shortened name.</summary>
+    public static bool IsIndirect(string name) => name.AsSpan().ContainsAny('@', '/', JobNames.Ellipsis);
+
+    public static string[] ListQueues(ClusterCommand cmdlet)
+    {
+        WiberClient client = cmdlet.Connect().Client;
+        return cmdlet.Await(token => JobLookup.ListQueuesAsync(client, token));
+    }
+
+    /// <summary>Finds a job that was named without its queue.</summary>
+    /// <exception cref="CommandException">No queue has the job.</exception>
+    /// <exception cref="WiberApiException">The name matches several jobs, or a request failed.</exception>
+    public static QueueJob FindInAnyQueue(ClusterCommand cmdlet, string name)
+    {
+        WiberClient client = cmdlet.Connect().Client;
+        return cmdlet.Await(token => JobLookup.FindInAnyQueueAsync(client, name, token))
+            ?? throw new CommandException(JobCommand.NoMatch, $"no queue has a job \"{name}\"", name);
+    }
+
+    /// <summary>Finds a job by a name that is not the ID of one. Returns null if there is none.</summary>
+    /// <exception cref="WiberApiException">The name matches several jobs, or a request failed.</exception>
+    public static QueueJob? FindIndirect(ClusterCommand cmdlet, string queue, string name)
+    {
+        WiberClient client = cmdlet.Connect().Client;
+        return IsIndirect(name) ? cmdlet.Await(token => new JobLookup(client, queue).TryReadAsync(name, token)) : null;
+    }
+}
