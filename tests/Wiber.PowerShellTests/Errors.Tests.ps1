@@ -318,7 +318,7 @@ Describe 'Binding' {
                 @((Send-WiberMessage paired x -PassThru), $ofMessage), @((Send-WiberMessage paired x -Delay 1h -PassThru), $ofMessage),
                 @((Get-WiberMessage wiber.delayed -Last 1), $ofMessage), @((Get-WiberTopic jobs), "$ofTopic|$ofCluster"),
                 @($group, "$ofGroup|$ofCluster"), @($handlers[0], "$ofGroup|$ofTopic|$ofCluster"),
-                @((Get-WiberNode), "\w+-Wiber(Node|Service)|$ofCluster"), @((Get-WiberCluster), "\w+-Wiber(Node|Service)|$ofCluster"),
+                @((Get-WiberNode), "\w+-Wiber(Node|Clock|Service)|$ofCluster"), @((Get-WiberCluster), "\w+-Wiber(Node|Clock|Service)|$ofCluster"),
                 @((New-WiberSchedule paired '0 2 * * *' paired x -Paused), "\w+-WiberSchedule|$ofCluster")
             )
 
@@ -336,7 +336,7 @@ Describe 'Binding' {
                     'Worker|Transaction' { "\w+-$_" }
                     'QueuePolicy' { $ofGroup }
                     'MirrorCheck' { $ofTopic }
-                    default { ($row.Id ?? $row.Node) ? '\w+-Wiber(Node|Service)' : 'none' }
+                    default { ($row.Id ?? $row.Node) ? '\w+-Wiber(Node|Clock|Service)' : 'none' }
                 }
                 $pairs += , @($row, "$own|$ofCluster")
             }
