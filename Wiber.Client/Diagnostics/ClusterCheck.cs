@@ -32,7 +32,8 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
     public IEnumerable<ClusterFinding> Run() => ClusterSplit.Find(Status, answers) switch
     {
         null => CheckCluster(),
-        { Serving: { } serving } split => [split.Finding, .. new ClusterCheck(serving.Status, serving.Responses, advice).CheckCluster()],
+        { Serving: { } serving } split =>
+            [split.Finding, .. new ClusterCheck(serving.Status, serving.Responses, advice).CheckCluster().Where(KeepsMembership)],
         var split => [split.Finding],
     };
 
@@ -63,6 +64,10 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
             .. storage.CheckSpeed(), .. storage.CheckReserve(), .. storage.CheckArchives(), .. CheckCertificates(), .. LimitCheck.Run(answers),
         ];
     }
+
+    /// <summary>While there are two clusters, a node that is down may belong to either, so no remedy may add or remove one.</summary>
+    private bool KeepsMembership(ClusterFinding finding) =>
+        finding.Check != NodeCheck.MemberCheck && finding.Action?.Contains(advice.AddNode, StringComparison.Ordinal) != true;
 
     private ProblemSubject SubjectOf(ClusterFinding finding) => finding.Check switch
     {

@@ -85,6 +85,7 @@ public sealed class RecoveryGuideTests(ITestOutputHelper output)
         await TestCluster.WaitUntilAsync(
             async () => (await RunAsync(shell, Doctor)).Contains("2 clusters have this name", StringComparison.Ordinal), "doctor to name both");
         Assert.False(File.Exists(verdict));
+        Assert.DoesNotContain("node add", await RunAsync(shell, Doctor), StringComparison.Ordinal);
 
         await RunAsync(shell, "ssh c.example.org wiber start n3");
         await TestCluster.WaitUntilAsync(() => Task.FromResult(File.Exists(verdict)), "the second cluster to stop serving");
