@@ -87,7 +87,10 @@ internal readonly record struct ClusterFeature(int Since, string Name = "")
     /// <summary>A job that cannot run, or has ended without success, has a row in the state store, and keeps its position.</summary>
     public static ClusterFeature JobRows => new(ClusterVersion.JobRows, "job rows");
 
-    /// <summary>The conditions with which a job was started apply whenever it becomes runnable, also after a retry or a replay.</summary>
+    /// <summary>
+    /// A follow-up waits again after a retry or a replay, a run counts the jobs that were dead, and a trim or the end of a wait
+    /// changes a bounded number of jobs.
+    /// </summary>
     public static ClusterFeature JobConditions => new(ClusterVersion.JobConditions);
 
     /// <summary>A queue has an offset in each partition that is added to its topics, even while it has no worker.</summary>

@@ -97,6 +97,11 @@ public sealed class QueueJob
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public RunSummary? Run { get; init; }
 
+    /// <summary>For a job that was started after a run, the depth of that run, from 1; otherwise null.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal int? FollowUpLevel { get; set; }
+
     /// <summary>Null for a state of a later release, which counts as unfinished.</summary>
     internal JobStatus? Status => JobStatusNames.Parse(State);
 

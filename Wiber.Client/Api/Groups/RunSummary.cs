@@ -32,6 +32,16 @@ public sealed class RunSummary
     /// <summary>Gets the number of jobs that were cancelled, have expired, or were deleted with their queue.</summary>
     public long Cancelled { get; init; }
 
+    /// <summary>
+    /// Gets the number of jobs that have been dead, including those that were then retried or cancelled.
+    /// </summary>
+    public long Died
+    {
+        // An older node does not send it.
+        get => Math.Max(field, Dead);
+        init;
+    }
+
     /// <summary>Gets when the run started.</summary>
     public DateTimeOffset StartedAt { get; init; }
 
@@ -41,10 +51,10 @@ public sealed class RunSummary
 
     internal long Total => Unfinished + Done + Dead + Cancelled;
 
-    /// <summary>Returns the counts that are not zero, as in "3 dead, 1998 done".</summary>
+    /// <summary>Returns the counts that are not zero, as in "3 dead, 1998 done" or "3 cancelled, 1998 done (3 died)".</summary>
     public override string ToString() => string.Join(", ",
         new (long Count, string State)[] { (Dead, "dead"), (Cancelled, "cancelled"), (Unfinished, "unfinished"), (Done, "done") }
-            .Where(each => each.Count > 0).Select(each => $"{each.Count} {each.State}"));
+            .Where(each => each.Count > 0).Select(each => $"{each.Count} {each.State}")) + (Died > Dead ? $" ({Died} died)" : "");
 
     /// <summary>A job is a run before its first child starts, although the cluster stores none.</summary>
     internal static RunSummary OfChildless(QueueJob job) => new()

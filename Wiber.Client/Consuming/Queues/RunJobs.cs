@@ -52,22 +52,34 @@ internal sealed class RunJobs(WiberClient client, JobFilter filter)
     public IAsyncEnumerable<IReadOnlyList<QueueJob>> ListAsync(long max, CancellationToken cancellationToken) =>
         ListAsync(filter.State, max, cancellationToken);
 
-    /// <summary>Lists the jobs to retry: by default, those that have failed. Each list has the jobs of one queue.</summary>
+    /// <summary>
+    /// Lists the jobs to retry: by default, those that have failed. Each list has the jobs of one queue. Follow-ups come last, the
+    /// innermost first, because one that is retried before the jobs that it waits for would start at once.
+    /// </summary>
     public async IAsyncEnumerable<IReadOnlyList<QueueJob>> ListToRetryAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         // In the other order, a dead job that fails again would be retried twice.
         string[] states = filter.State is { } only ? [only] : [JobStatus.Retrying.ToName(), JobStatus.Dead.ToName()];
+        var followUps = new List<QueueJob>();
         foreach (string state in states)
         {
             await foreach (IReadOnlyList<QueueJob> page in
                 ListAsync(state, long.MaxValue, cancellationToken).ConfigureAwait(false))
             {
-                foreach (QueueJob[] jobs in SplitByQueue(page))
+                followUps.AddRange(page.Where(job => job.FollowUpLevel is not null));
+                foreach (QueueJob[] jobs in SplitByQueue(page.Where(job => job.FollowUpLevel is null)))
                 {
                     yield return jobs;
                 }
             }
+        }
+
+        foreach (QueueJob[] jobs in followUps.DistinctBy(job => (job.Queue, job.TopicNumber, job.Partition, job.Offset))
+            .GroupBy(job => (job.FollowUpLevel, job.Queue)).OrderByDescending(group => group.Key.FollowUpLevel)
+            .SelectMany(group => group.Chunk(WiberClient.JobsPerRequest)))
+        {
+            yield return jobs;
         }
     }
 

@@ -86,7 +86,7 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
         JobAttempt? attempt = CanRead ? _attempts.Find(topic, job) : null;
         string? client = state.Holder is { } holder ? Read(jobs => jobs.FindMember(holder)?.Client) : note.Client;
         bool isDelayed = job.Status is JobStatus.Retrying or JobStatus.Postponed;
-        (string? parent, RunSummary? run) = Runs.DescribeMember(queue, job.Id);
+        (string? parent, RunSummary? run, int? followUpLevel) = Runs.DescribeMember(queue, job.Id);
         return new QueueJob
         {
             Queue = queue,
@@ -107,8 +107,8 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
                 state is { Holder: not null } or { IsRecord: true, Phase: not JobPhase.Done }
                     ? state.TimeUs
                     : message?.TimestampUs),
-            NextRetry = state.Phase == JobPhase.Delayed
-                ? state.TimeUs is JobState.HeldUs or JobState.ReleasedUs ? null : new CalendarTime(state.TimeUs).Date
+            NextRetry = state.IsDeferred
+                ? state.TimeUs > JobState.ElapsedUs ? new CalendarTime(state.TimeUs).Date : null
                 : isDelayed ? clocks.ToCalendar(state.Time).Date : null,
             ChangedBy = note.ChangedBy.Length > 0 ? note.ChangedBy : null,
             ChangedAt = ToTime(note.ChangedUs),
@@ -119,6 +119,7 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
             LastAttempt = attempt,
             Parent = parent,
             WaitsFor = state.IsHeld ? parent : null,
+            FollowUpLevel = followUpLevel,
             Run = run,
         };
     }

@@ -81,7 +81,8 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
                 && broker.FindTopicName(run.First.Partition.Topic) == topic
                 ? (run.First, id)
                 : throw Unknown($"queue \"{queue}\" has no job with the id \"{id}\", so nothing was started"));
-        return new JobParent(new RunLink($"{queue}/{ownId}", job.Partition.Partition, job.Offset, waits) { Lease = lease });
+        return new JobParent(
+            broker, new RunLink($"{queue}/{ownId}", job.Partition.Partition, job.Offset, waits) { Lease = lease });
     }
 
     /// <summary>Turns <c>QUEUE:LEASE/ID</c>, which names an attempt, into the name of its job.</summary>
@@ -103,18 +104,20 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
         broker.Jobs.ReadRuns(runs => runs.Refresh(run) is { } current ? Describe(runs, current) : null);
 
     /// <summary>Read it after the job's state: a job that has ended has started all its children.</summary>
-    public (string? Parent, RunSummary? Run) DescribeMember(string queue, JobId job) => !broker.Jobs.HasRuns
+    public (string? Parent, RunSummary? Run, int? FollowUpLevel) DescribeMember(string queue, JobId job) => !broker.Jobs.HasRuns
         ? default
         : broker.Jobs.ReadRuns(runs => runs.FindMember(queue, job) is { } member
-            ? (runs.FindParent(member)?.Id, member.IsFirst ? Describe(runs, runs.ListRunsOf(member).First()) : null)
-            : default((string?, RunSummary?)));
+            ? (runs.FindParent(member)?.Id,
+                member.IsFirst ? Describe(runs, runs.ListRunsOf(member).First()) : null,
+                member.IsFollowUp ? runs.ListRunsOf(member).Count() - (member.IsFirst ? 1 : 0) : null)
+            : default((string?, RunSummary?, int?)));
 
     /// <summary>For each job, the run that it waited for as it was when the wait ended; null if none waited.</summary>
     public RunSummary?[]? DescribeAwaited(string queue, IEnumerable<JobId> jobs)
     {
         RunSummary? Describe(RunFinder runs, JobId job) =>
             runs.FindMember(queue, job) is { Awaited: { } counts } member && runs.FindParent(member) is { } run
-                ? Summarize(run, [run with { Counts = counts }])
+                ? Summarize(run, [run with { Counts = counts, FormerlyDead = run.Died - counts.Dead }])
                 : null;
 
         RunSummary?[] found =
@@ -150,6 +153,7 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
         Done = parts.Sum(part => part.Counts.Done),
         Dead = parts.Sum(part => part.Counts.Dead),
         Cancelled = parts.Sum(part => part.Counts.Cancelled),
+        Died = parts.Sum(part => part.Died),
         StartedAt = clocks.FindDate(new Timestamp(run.StartedUs)).Date,
         EndedAt = Array.TrueForAll(parts, part => part.EndedUs > 0)
             ? clocks.FindDate(new Timestamp(parts.Max(part => part.EndedUs))).Date

@@ -149,7 +149,7 @@ internal static class MessageJsonReader
         {
             content = parent.Link.Waits && (fields.DelayUs ?? fields.DeliverAtUs) is not null
                 ? throw Invalid(batch, "a job that waits for a run cannot also have a delay")
-                : parent.ToChild(content, fields.Id);
+                : string.IsNullOrEmpty(fields.Id) ? content : content with { Id = parent.DeriveId(batch.Topic, fields.Id) };
         }
 
         bool isAdded = deliverAt is { } time

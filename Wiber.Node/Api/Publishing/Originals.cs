@@ -1,10 +1,10 @@
-using System.Globalization;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Clock;
 
 namespace Wiber.Node.Api.Publishing;
 
@@ -53,14 +53,8 @@ internal sealed class Originals(MessageBroker broker)
     public void LoadDelayed(string topic, ApplyOutcome outcome, int part, (int Partition, long Offset)?[] positions) =>
         Load(ListDuplicates(topic, outcome, part, i => positions[i]));
 
-    /// <summary>Any producer can set the header, so its value may be out of range.</summary>
     private static DateTimeOffset? ReadDueTime(in MessageView message) =>
-        message.Has(MessageFields.Headers)
-        && MessageHeader.ToTexts(message.Headers.ToArray()).TryGetValue(QueueJob.DueHeader, out string? text)
-        && long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long us)
-        && us / 1_000 < DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
-            ? DateTimeOffset.UnixEpoch.AddTicks(us * TimeSpan.TicksPerMicrosecond)
-            : null;
+        JobStart.ReadDueUs(message) is > 0 and var us ? new CalendarTime(us).Date : null;
 
     private static List<Duplicate> ListDuplicates(ApplyOutcome outcome, int part) =>
         ListDuplicates(outcome.Topic, outcome, part, i => outcome[i] is { Duplicate: true } at ? (at.Partition, at.Offset) : null);

@@ -60,7 +60,11 @@ internal sealed class PublishEndpoint(
             : await publisher.FindConditionalTopicAsync(name, context.RequestAborted);
         RoutedBatch batch = publisher.Begin(topic, partition, identity, holdsJobs, parent);
         AnswerShape shape = ReadMessages(body.Span, isEncoded, isLines, batch);
-        body.ReturnBuffer();
+        if (parent is null)
+        {
+            body.ReturnBuffer();
+        }
+
         if (batch.Count == 0 && expectedOffset is null)
         {
             await PublishAnswer.WriteEmptyAsync(context.Response, shape);
@@ -76,6 +80,14 @@ internal sealed class PublishEndpoint(
             ? await publisher.StoreConditionalAsync(Caller.Of(request), topic, batch, expected)
             : await publisher.StoreAsync(
                 Caller.Of(request), topic, batch, asked ?? AcksText.ForProposal(topic.Config.Acks), continuesInline: batch.Count == 1);
+        if (parent is not null && result.Outcomes.Any(outcome => outcome.Status == ApplyStatus.IdOutsideRun))
+        {
+            // Only the state machine sees the children that a parent with the same id is starting at this moment.
+            RoutedBatch renamed = batch.CreateEmpty(parent with { AvoidsOtherParents = true });
+            ReadMessages(body.Span, isEncoded, isLines, renamed);
+            result = await publisher.StoreRejectedAsync(Caller.Of(request), topic, renamed, result);
+        }
+
         if (result.Status == ProposalStatus.Accepted)
         {
             context.Response.StatusCode = StatusCodes.Status202Accepted;

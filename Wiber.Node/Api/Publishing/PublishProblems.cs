@@ -133,7 +133,7 @@ internal static class PublishProblems
         ApplyStatus.UnknownParent => new Problem(
             StatusCodes.Status404NotFound,
             ProblemCode.UnknownJob,
-            $"the queue of {RunLink.Read(outcome.OpenBatch()).Parent} does not know that job, or a queue was deleted, "
+            $"the queue of {JobStart.ReadParent(outcome.OpenBatch()).Parent} does not know that job, or a queue was deleted, "
             + "so nothing was started"),
         ApplyStatus.RunTooLarge => RunConflict(
             outcome, $"the run would exceed its limit of {JobBounds.Default.JobsPerRun} jobs; give each job more work"),
@@ -162,7 +162,7 @@ internal static class PublishProblems
     private static Problem RunConflict(ApplyOutcome outcome, string cause) => new(
         StatusCodes.Status409Conflict,
         ProblemCode.RunConflict,
-        $"no job of this request was started for {RunLink.Read(outcome.OpenBatch()).Parent}, because {cause}");
+        $"no job of this request was started for {JobStart.ReadParent(outcome.OpenBatch()).Parent}, because {cause}");
 
     /// <summary>Omits the actual offset: the caller may lack the right to read.</summary>
     private static Problem ConditionFailed(ApplyOutcome outcome)

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
@@ -10,6 +9,7 @@ using Wiber.Node.Background;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
@@ -173,6 +173,32 @@ internal sealed partial class Publisher(
         return proposer.ProposeAsync(parts);
     }
 
+    /// <summary>Stores the parts of a request that an earlier attempt rejected for an id, and keeps the outcomes of the others.</summary>
+    /// <exception cref="ProblemException">They are rejected.</exception>
+    public async Task<PublishResult> StoreRejectedAsync(Caller caller, TopicDescription topic, RoutedBatch batch, PublishResult earlier)
+    {
+        ApplyOutcome[] outcomes = [.. earlier.Outcomes];
+        int[] parts = [.. Enumerable.Range(0, outcomes.Length).Where(part => outcomes[part].Status == ApplyStatus.IdOutsideRun)];
+        PublishResult result = await proposer.ProposeAsync(
+            Array.ConvertAll(parts, part => new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, batch.Seal(part)))));
+        if (result.Status != ProposalStatus.Applied)
+        {
+            return Array.Exists(outcomes, outcome => outcome.IsStored) ? result with { Status = ProposalStatus.OutcomeUnknown } : result;
+        }
+
+        foreach ((int part, ApplyOutcome outcome) in parts.Zip(result.Outcomes))
+        {
+            outcomes[part] = outcome;
+        }
+
+        if (batch.HasDelayed)
+        {
+            delays.Wake();
+        }
+
+        return result with { Outcomes = outcomes };
+    }
+
     /// <summary>Whoever is told of a delay need not think of the message any more: it is on the disks of a majority.</summary>
     private async Task<PublishResult> StoreDelayedAsync(Caller caller, TopicDescription topic, RoutedBatch batch)
     {
@@ -297,6 +323,10 @@ internal sealed class RoutedBatch(
     /// <summary>Whether one of the <see cref="Parts"/> is for the topic of delayed messages.</summary>
     public bool IsDelayed(int part) => _partitions[part] == Waiting;
 
+    /// <summary>An empty batch that routes the same children to the same partitions.</summary>
+    public RoutedBatch CreateEmpty(JobParent parent) =>
+        new(topic, route, identity, payloadBytesMax) { Calendar = Calendar, DelaysInPlace = DelaysInPlace, Parent = parent };
+
     /// <summary>Finishes one of the <see cref="Parts"/>, which gives its buffer away.</summary>
     public EncodedBatch Seal(int part)
     {
@@ -306,7 +336,7 @@ internal sealed class RoutedBatch(
 
     /// <summary>Adds a message, or says why it cannot be; then nothing changed.</summary>
     public bool TryAdd(in MessageContent message, out MessageBatchError error) =>
-        TryAdd(message, route.Of(message.Key), null, out error);
+        Parent is null ? TryAdd(message, route.Of(message.Key), null, out error) : TryAddJob(message, due: null, out error);
 
     /// <exception cref="ProblemException">The message cannot be added.</exception>
     public void Add(in MessageContent message)
@@ -352,7 +382,7 @@ internal sealed class RoutedBatch(
     {
         if (DelaysInPlace)
         {
-            return TryAddDelayedJob(message, time, out error);
+            return TryAddJob(message, time, out error);
         }
 
         // What is wrong with it is to be said now, and not when its time has come.
@@ -377,16 +407,15 @@ internal sealed class RoutedBatch(
         return isAdded;
     }
 
-    private bool TryAddDelayedJob(in MessageContent job, DateTimeOffset due, out MessageBatchError error)
+    private bool TryAddJob(in MessageContent job, DateTimeOffset? due, out MessageBatchError error)
     {
-        long dueUs = (due - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
-        MessageHeader[] headers =
-        [
-            .. job.Headers.ToArray().Where(header => header.Name != QueueJob.DueHeader),
-            new(QueueJob.DueHeader, dueUs.ToString(CultureInfo.InvariantCulture)),
-        ];
-        bool isAdded = TryAdd(job with { Headers = headers }, route.Of(job.Key), due, out error);
-        HasDelayed |= isAdded;
+        var start = new JobStart
+        {
+            DueUs = (due - DateTimeOffset.UnixEpoch)?.Ticks / TimeSpan.TicksPerMicrosecond ?? 0,
+            Parent = Parent?.Link,
+        };
+        bool isAdded = TryAdd(job with { Headers = start.AddTo(job.Headers) }, route.Of(job.Key), due, out error);
+        HasDelayed |= isAdded && due is not null;
         return isAdded;
     }
 

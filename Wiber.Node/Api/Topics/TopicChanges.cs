@@ -152,7 +152,11 @@ internal sealed class TopicChanges(
     /// <exception cref="ProblemException">The command was rejected, or its outcome is unknown.</exception>
     public async Task TrimAsync(Caller caller, string topic, PartitionBeginning[] beginnings)
     {
-        await proposer.ProposeAsync(new TrimPartitions(beginnings), caller);
+        foreach (TrimPartitions part in broker.Jobs.Split(new TrimPartitions(beginnings)))
+        {
+            await proposer.ProposeAsync(part, caller);
+        }
+
         LogLosses("deleted messages of topic", topic, QueueLoss.Describe(broker.Jobs.ListDeclared(), topic, isDeleted: false));
     }
 

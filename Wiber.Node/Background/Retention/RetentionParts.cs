@@ -64,7 +64,7 @@ internal sealed record RetentionParts(
     /// <summary>A trim deletes messages on every node, so it must not rest on this node's state alone.</summary>
     public TrimPartitions? KeepConfirmed(TrimPartitions? trim) =>
         trim?.Beginnings.Where(each => IsTopicConfirmed(each.Topic)).ToArray() is [_, ..] confirmed
-            ? trim with { Beginnings = confirmed, IsForLimits = Broker.Supports(ClusterFeature.GroupRetention) }
+            ? Broker.Jobs.Shorten(trim with { Beginnings = confirmed, IsForLimits = Broker.Supports(ClusterFeature.GroupRetention) })
             : null;
 
     /// <summary>The jobs must run in one <see cref="JobLane"/>, because <see cref="Ages"/> is not thread-safe.</summary>

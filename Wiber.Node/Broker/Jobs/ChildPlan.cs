@@ -112,7 +112,7 @@ internal sealed class ChildPlan
     private KeyHash TakePosition(StoredRun? run, TopicPartition partition, Child child)
     {
         long lane =
-            (JobRows.ScopeOf(child.Held.Key == 0 ? partition with { Partition = -1 } : partition) << 1) | (Link.Waits ? 1L : 0);
+            (JobRows.ScopeOf(child.Arrival.Key == 0 ? partition with { Partition = -1 } : partition) << 1) | (Link.Waits ? 1L : 0);
         if (!Siblings.TryGetValue(lane, out SiblingCount count))
         {
             SiblingCount last = (run is null ? null : _runs.FindSiblings(run, lane, _at)) ?? default;
@@ -131,6 +131,6 @@ internal sealed class ChildPlan
 
 /// <summary>A message of a batch with a <see cref="RunLink"/>.</summary>
 /// <param name="Id">The hash of its id, or null if it has none.</param>
-/// <param name="Held">Its state if it waits for the run.</param>
+/// <param name="Arrival">Its job, without a position.</param>
 /// <param name="Checksum">That of its payload.</param>
-internal readonly record struct Child(KeyHash? Id, JobState Held, uint Checksum);
+internal readonly record struct Child(KeyHash? Id, JobArrival Arrival, uint Checksum);

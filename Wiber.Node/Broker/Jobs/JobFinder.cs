@@ -63,7 +63,7 @@ internal sealed class JobFinder(ConsumerGroup group, JobQueue queue)
     {
         JobPhase.Waiting or JobPhase.Blocked or JobPhase.Unscanned => JobStatus.Waiting,
         JobPhase.Retrying => JobStatus.Retrying,
-        JobPhase.Postponed or JobPhase.Delayed => JobStatus.Postponed,
+        JobPhase.Postponed or JobPhase.Delayed or JobPhase.Held => JobStatus.Postponed,
         JobPhase.Leased or JobPhase.Alone or JobPhase.Started or JobPhase.Exhausted => JobStatus.Running,
         JobPhase.Cancelling => JobStatus.Cancelling,
         JobPhase.Done => JobStatus.Done,

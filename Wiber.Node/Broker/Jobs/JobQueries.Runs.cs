@@ -1,3 +1,4 @@
+using System.Text;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs.Runs;
@@ -18,6 +19,19 @@ internal sealed partial class JobQueries
     public DigestHash? RunsHash => Table.Runs.Hash;
 
     public T ReadRuns<T>(Func<RunFinder, T> read) => Read(() => read(new RunFinder(Table)));
+
+    /// <summary>The run that begins with a parent, or null before its first child.</summary>
+    public StoredRun? FindRun(RunLink parent) => ReadRuns(runs =>
+        Table.Find(parent.Queue) is { Queue: { Policy: { } policy } queue } group && Topics.FindTopic(policy.Topic) is { } topic
+        && new JobFinder(group, queue).Find(new JobId(new(topic.Topic, parent.Partition), parent.Offset)) is var job
+        && runs.FindMember(parent.Queue, job.Id) is { IsFirst: true } first
+            ? runs.ListRunsOf(first).First()
+            : null);
+
+    /// <summary>Whether the first job of a run has started a child with an id, even if the topic has forgotten that id.</summary>
+    public bool HasChild(StoredRun run, string topic, string id) => Read(() =>
+        Topics.FindTopic(topic) is { } found && Table.Runs.Find(run.Root, run.Root) is not null
+        && Table.Runs.FindChild(run, KeyHash.Of(found.Topic, Encoding.UTF8.GetBytes(id))) is not null);
 
     /// <inheritdoc cref="RunTable.HasUpkeep"/>
     public bool HasUpkeep(MaintainRuns command) => Read(() => Table.Runs.HasUpkeep(command.NowUs));

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Wiber.Client.Messages;
 
 namespace Wiber.Node.Broker.Jobs;
@@ -14,10 +13,6 @@ namespace Wiber.Node.Broker.Jobs;
 /// <param name="Waits">Whether the jobs wait for its run.</param>
 internal sealed record RunLink(string Parent, int Partition, long Offset, bool Waits)
 {
-    public const string ParentHeader = "wiber-job-parent";
-    public const string AfterHeader = "wiber-job-after";
-    public const string LeaseHeader = "wiber-job-parent-lease";
-
     private const int OffsetBits = 48;
 
     /// <summary>The lease of the parent's attempt that sends the batch, or 0 if the sender is not an attempt.</summary>
@@ -27,28 +22,11 @@ internal sealed record RunLink(string Parent, int Partition, long Offset, bool W
 
     public string Id => Parent.Split('/', 2)[1];
 
-    /// <summary>Each job of the batch ends with them.</summary>
-    public MessageHeader[] Headers => Lease == 0
-        ? [ParentName]
-        : [ParentName, new(LeaseHeader, Lease.ToString(CultureInfo.InvariantCulture))];
-
-    private MessageHeader ParentName => new(Waits ? AfterHeader : ParentHeader, Parent);
-
     public static bool IsIn(in MessageBatchReader batch) => BatchKinds.Of(batch) == BatchKind.Children;
 
-    public static RunLink Read(MessageBatchReader batch)
-    {
-        batch.MoveNext();
-        MessageHeader[] headers = batch.Current.Headers.ToArray();
-        MessageHeader header = headers.Last(each => each.Name is ParentHeader or AfterHeader);
-        ulong position = batch.Witness!.Value;
-        return new RunLink(
-            header.FindText()!, (int)(position >> OffsetBits), (long)(position & ((1UL << OffsetBits) - 1)),
-            header.Name == AfterHeader)
-        {
-            Lease = headers[^1] is { Name: LeaseHeader } last ? ulong.Parse(last.FindText()!, CultureInfo.InvariantCulture) : 0,
-        };
-    }
+    /// <summary>Reads the parent's position from the condition of a batch.</summary>
+    public static RunLink Read(in MessageBatchReader batch, string parent, bool waits) => new(
+        parent, (int)(batch.Witness!.Value >> OffsetBits), (long)(batch.Witness.Value & ((1UL << OffsetBits) - 1)), waits);
 
     public byte[] AddTo(ReadOnlySpan<byte> batch) =>
         BatchCondition.Add(batch, BatchKinds.ChildrenMark, ((ulong)Partition << OffsetBits) | (ulong)Offset);

@@ -1,4 +1,5 @@
 using Wiber.Client.Api.Groups;
+using Wiber.Node.Broker.Reading;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 
@@ -67,11 +68,8 @@ internal readonly record struct JobId(TopicPartition Partition, long Offset)
 /// <param name="Kibibytes">The size of the message, rounded up.</param>
 internal readonly record struct JobState(long Sequence, long Key, int Kibibytes)
 {
-    /// <summary>The time of a delayed job that waits for a run.</summary>
-    public const long HeldUs = long.MaxValue;
-
-    /// <summary>Its time once that run has ended: before every calendar time.</summary>
-    public const long ReleasedUs = 1;
+    /// <summary>The time of a delay that is over whatever the clocks say, as after the wait for a run.</summary>
+    public const long ElapsedUs = 1;
 
     public JobPhase Phase { get; init; }
 
@@ -92,7 +90,10 @@ internal readonly record struct JobState(long Sequence, long Key, int Kibibytes)
 
     public Timestamp Time => new(TimeUs);
 
-    public bool IsHeld => this is { Phase: JobPhase.Delayed, TimeUs: HeldUs };
+    public bool IsHeld => Phase == JobPhase.Held;
+
+    /// <summary>Whether it waits for a condition of its start, outside the line of its key.</summary>
+    public bool IsDeferred => Phase is JobPhase.Delayed or JobPhase.Held;
 
     public JobNote? Note { get; init; }
 
@@ -131,10 +132,7 @@ internal enum JobPhase : byte
     /// <summary>It was cancelled while leased. It blocks its key until its holder has stopped it.</summary>
     Cancelling = 7,
 
-    /// <summary>
-    /// It was started with a delay, or waits for a run. Its time is calendar time, and it joins the line of its key when it is
-    /// due.
-    /// </summary>
+    /// <summary>It was started with a delay. Its time is calendar time, and it joins the line of its key when it is due.</summary>
     Delayed = 8,
 
     /// <summary>It has a row, because an earlier job with its key is unfinished.</summary>
@@ -142,6 +140,9 @@ internal enum JobPhase : byte
 
     /// <summary>It waits past the scan offset, and has a row only for its note.</summary>
     Unscanned = 10,
+
+    /// <summary>It waits for the other jobs of its run. See <see cref="JobSpan.Stored"/>.</summary>
+    Held = 11,
 
     Dead = 16,
 

@@ -10,21 +10,28 @@ namespace Wiber.Node.Broker.Model;
 /// <param name="State">Their state.</param>
 internal readonly record struct JobSpan(JobId Id, JobState State)
 {
+    /// <summary>The due time under which a held job is stored.</summary>
+    public const long HeldUs = long.MaxValue;
+
     /// <summary>The offset after the last job.</summary>
     public long End => Math.Max(Id.Offset + 1, State.Details.End);
+
+    /// <summary>The state in the row and its indexes, where a held job is a delayed job that is never due.</summary>
+    public JobState Stored => State.IsHeld ? State with { Phase = JobPhase.Delayed, TimeUs = HeldUs } : State;
 
     public static JobSpan Decode(TopicPartition partition, byte[] value)
     {
         var reader = new FieldReader(value);
-        return new JobSpan(
-            new JobId(partition, reader.ReadInt64()),
-            new JobState(reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt32())
-            {
-                Phase = (JobPhase)reader.ReadByte(),
-                Attempts = reader.ReadInt32(),
-                TimeUs = reader.ReadInt64(),
-                Note = JobNote.Decode(reader.ReadRemaining()),
-            });
+        var id = new JobId(partition, reader.ReadInt64());
+        var state = new JobState(reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt32())
+        {
+            Phase = (JobPhase)reader.ReadByte(),
+            Attempts = reader.ReadInt32(),
+            TimeUs = reader.ReadInt64(),
+            Note = JobNote.Decode(reader.ReadRemaining()),
+        };
+        bool isHeld = state is { Phase: JobPhase.Delayed, TimeUs: HeldUs };
+        return new JobSpan(id, isHeld ? state with { Phase = JobPhase.Held, TimeUs = 0 } : state);
     }
 
     /// <summary>The number of its offsets from one up to, but not including, another.</summary>
@@ -38,9 +45,9 @@ internal readonly record struct JobSpan(JobId Id, JobState State)
         writer.Write(State.Sequence);
         writer.Write(State.Key);
         writer.Write(State.Kibibytes);
-        writer.Write((byte)State.Phase);
+        writer.Write((byte)Stored.Phase);
         writer.Write(State.Attempts);
-        writer.Write(State.TimeUs);
+        writer.Write(Stored.TimeUs);
         State.Note?.Write(ref writer);
     }
 }

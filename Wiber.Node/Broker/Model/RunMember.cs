@@ -16,8 +16,17 @@ internal sealed record RunMember(long Root, long Run, string Queue, long Owner, 
     /// <summary>Whether it waits for the run in which it was started.</summary>
     public bool IsHeld { get; init; }
 
-    /// <summary>The counts of that run when the wait ended, or null.</summary>
+    /// <summary>The counts of that run when its last wait ended, or null.</summary>
     public RunCounts? Awaited { get; init; }
+
+    /// <summary>The <see cref="StoredRun.Generation"/> of that run at the same moment.</summary>
+    public long AwaitedGeneration { get; init; }
+
+    /// <summary>Whether it has been dead, and was then retried or cancelled.</summary>
+    public bool WasDead { get; init; }
+
+    /// <summary>Whether it was started after a run.</summary>
+    public bool IsFollowUp => IsHeld || Awaited is not null;
 
     public static RunMember Decode(byte[] value)
     {
@@ -28,7 +37,9 @@ internal sealed record RunMember(long Root, long Run, string Queue, long Owner, 
             Outcome = (RunOutcome)reader.ReadByte(),
             IsFirst = reader.ReadFlag(),
             IsHeld = reader.ReadFlag(),
-            Awaited = reader.IsWhole ? null : RunCounts.Read(ref reader),
+            Awaited = reader.RemainingBytes < RunCounts.Bytes ? null : RunCounts.Read(ref reader),
+            AwaitedGeneration = reader.IsWhole ? 0 : reader.ReadInt64(),
+            WasDead = !reader.IsWhole && reader.ReadFlag(),
         };
     }
 
@@ -43,6 +54,13 @@ internal sealed record RunMember(long Root, long Run, string Queue, long Owner, 
         writer.Write((byte)(IsFirst ? 1 : 0));
         writer.Write((byte)(IsHeld ? 1 : 0));
         Awaited?.Write(ref writer);
+
+        // Without these fields, the bytes equal those of older nodes, as the state digest requires.
+        if (AwaitedGeneration > 0 || WasDead)
+        {
+            writer.Write(AwaitedGeneration);
+            writer.Write((byte)(WasDead ? 1 : 0));
+        }
     });
 }
 

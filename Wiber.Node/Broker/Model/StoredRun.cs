@@ -39,6 +39,20 @@ internal sealed record StoredRun(long Root, long Number, RunKind Kind, string Id
     /// <summary>For <see cref="RunKind.Prefixed"/>, the number of the schedule's run.</summary>
     public long Principal { get; init; }
 
+    /// <summary>
+    /// How often a member that had ended became unfinished again. The counts that a follow-up has received are of one generation.
+    /// </summary>
+    public long Generation { get; init; }
+
+    /// <summary>The members that have been dead, and are not now.</summary>
+    public long FormerlyDead { get; init; }
+
+    /// <summary>The members that have ever been dead.</summary>
+    public long Died => Counts.Dead + FormerlyDead;
+
+    /// <summary>Whether only jobs that wait for it are unfinished.</summary>
+    public bool CanRelease => HeldCount > 0 && HeldCount == Counts.Unfinished;
+
     /// <summary>The name of the schedule, unless the kind is <see cref="RunKind.Job"/>.</summary>
     public string Schedule => Id.Split('@')[0];
 
@@ -58,6 +72,8 @@ internal sealed record StoredRun(long Root, long Number, RunKind Kind, string Id
             CheckUs = reader.ReadInt64(),
             IsRemoved = reader.ReadFlag(),
             Principal = reader.ReadInt64(),
+            Generation = reader.IsWhole ? 0 : reader.ReadInt64(),
+            FormerlyDead = reader.IsWhole ? 0 : reader.ReadInt64(),
         };
     }
 
@@ -78,6 +94,13 @@ internal sealed record StoredRun(long Root, long Number, RunKind Kind, string Id
         writer.Write(CheckUs);
         writer.Write((byte)(IsRemoved ? 1 : 0));
         writer.Write(Principal);
+
+        // Without these fields, the bytes equal those of older nodes, as the state digest requires.
+        if (Generation > 0 || FormerlyDead > 0)
+        {
+            writer.Write(Generation);
+            writer.Write(FormerlyDead);
+        }
     });
 }
 
@@ -100,6 +123,8 @@ internal enum RunKind : byte
 /// <summary>The members of a run by outcome.</summary>
 internal readonly record struct RunCounts(long Unfinished, long Done, long Dead, long Cancelled)
 {
+    public const int Bytes = 4 * sizeof(long);
+
     public long Total => Unfinished + Done + Dead + Cancelled;
 
     public static RunCounts Read(ref FieldReader reader) =>

@@ -16,15 +16,14 @@ internal sealed partial class BatchApplier
     /// </summary>
     private ChildPlan PlanChildren(ApplyStep step, MessageBatchReader batch, LogIndex at)
     {
-        var link = RunLink.Read(batch);
+        RunLink link = JobStart.ReadParent(batch, state.ClusterVersion);
         var children = new Child[batch.Count];
         for (MessageBatchReader each = batch; each.MoveNext();)
         {
             MessageView message = each.Current;
-            int kibibytes = JobArrival.ToKibibytes(each.CurrentBytes.Length);
             children[each.Position] = new Child(
                 message.Id.IsEmpty ? null : KeyHash.Of(step.Topic.Number, message.Id),
-                new JobState(0, JobArrival.HashKey(message), kibibytes) { Phase = JobPhase.Delayed, TimeUs = JobState.HeldUs },
+                JobArrival.Of(message, default, each.CurrentBytes.Length, new JobStart { Parent = link }),
                 Crc32C.Compute(message.Payload));
         }
 

@@ -33,7 +33,7 @@ internal sealed partial class BatchApplier(AppliedState state)
                 || BlockFilterBuilder.MayReadStore(partition, added += batch.Count)
                 || !BatchSummary.TryRead(batch, out BatchSummary summary, out _)
                 || summary.HasIds
-                || ((summary.Fields & MessageFields.Headers) != 0 && JobArrival.MayBeIn(entry.Body.Span)))
+                || ((summary.Fields & MessageFields.Headers) != 0 && JobStart.MayBeIn(entry.Body.Span)))
             {
                 return true;
             }
@@ -248,7 +248,7 @@ internal sealed partial class BatchApplier(AppliedState state)
         }
 
         if ((summary.Fields & MessageFields.Headers) != 0 && batch.Numbers is null && state.Has(ClusterFeature.JobRows)
-            && state.Jobs.HasQueues && JobArrival.MayBeIn(step.Entry.Body.Span))
+            && state.Jobs.HasQueues && JobStart.MayBeIn(step.Entry.Body.Span))
         {
             NoteArrivals(step, batch, skipped, baseOffset);
         }
@@ -265,17 +265,24 @@ internal sealed partial class BatchApplier(AppliedState state)
         return ApplyOutcome.Stored(step.Entry, partition, batch.Count, baseOffset, storedCount, messages);
     }
 
+    /// <summary>A queue must know a delayed job or a copy before it scans that far, because no worker may be scanning.</summary>
     private void NoteArrivals(ApplyStep step, MessageBatchReader batch, SkippedPositions? skipped, long offset)
     {
         var arrivals = new List<JobArrival>();
         var partition = new TopicPartition(step.Topic.Number, step.Partition.Partition);
         while (batch.MoveNext())
         {
-            int bytes = batch.CurrentRange.GetOffsetAndLength(step.Entry.Body.Length).Length;
-            if (skipped?.Contains(batch.Position) != true
-                && JobArrival.Read(batch.Current, step.Topic.Name, new JobId(partition, offset++), bytes) is { } arrival)
+            if (skipped?.Contains(batch.Position) == true)
             {
-                arrivals.Add(arrival);
+                continue;
+            }
+
+            var id = new JobId(partition, offset++);
+            var start = JobStart.Read(batch.Current, step.Topic.Name, id);
+            if (start is { DueUs: > 0 } or { Original: not null })
+            {
+                int bytes = batch.CurrentRange.GetOffsetAndLength(step.Entry.Body.Length).Length;
+                arrivals.Add(JobArrival.Of(batch.Current, id, bytes, start));
             }
         }
 

@@ -43,19 +43,20 @@ internal sealed partial class MessageBroker
         foreach (StoredMessage stored in read.Messages)
         {
             MessageView message = stored.Open();
-            string? addressee = SentBackMark.FindAddressee(message, backlog.Name);
-            if (addressee is null || addressee == group)
+            var id = new JobId(new TopicPartition(backlog.Topic, stored.Partition), stored.Offset);
+            var start = JobStart.Read(message, backlog.Name, id);
+            if ((start.SentBackTo ?? group) != group)
             {
-                sentBackCount += addressee is null ? 0 : 1;
-                var job = new ScannedJobs(
-                    stored.Partition, stored.Offset, 1, JobArrival.HashKey(message), JobArrival.ToKibibytes(stored.Bytes));
-                AddToRuns(runs, hasRows && addressee is null ? job with { DueUs = JobArrival.FindDueUs(message) } : job);
+                continue;
             }
 
-            if (addressee == group
-                && SentBackMark.FindOriginal(message, backlog.Topic, stored.Partition) is { } original && original < stored.Offset)
+            var job = JobArrival.Of(message, id, stored.Bytes, start);
+            AddToRuns(
+                runs, new ScannedJobs(stored.Partition, stored.Offset, 1, job.Key, job.Kibibytes) { DueUs = hasRows ? start.DueUs : 0 });
+            sentBackCount += start.SentBackTo is null ? 0 : 1;
+            if (start.Original is { } original)
             {
-                sentBack.Add(new SentBackJob(new JobId(new(backlog.Topic, stored.Partition), original), stored.Offset));
+                sentBack.Add(new SentBackJob(id with { Offset = original }, id.Offset));
             }
         }
 

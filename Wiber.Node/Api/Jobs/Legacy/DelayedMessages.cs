@@ -31,7 +31,7 @@ internal sealed class DelayedMessages(
 
     /// <summary>Whether a message is a delayed job with a time, to the precision that clients keep.</summary>
     public static bool IsDueAt(StoredMessage job, DateTimeOffset time) =>
-        Math.Abs((JobArrival.FindDueUs(job.Open()) / 1_000) - time.ToUnixTimeMilliseconds()) < 1_000;
+        Math.Abs((JobStart.ReadDueUs(job.Open()) / 1_000) - time.ToUnixTimeMilliseconds()) < 1_000;
 
     /// <summary>Adds the messages to the postponed jobs of a queue.</summary>
     public GroupDescription AddToCounts(GroupDescription queue) =>

@@ -137,7 +137,7 @@ internal sealed class GroupEdit(ConsumerGroup group, LogIndex at, GroupChanges c
     public void AddRow(JobSpan row)
     {
         OpenRows(row.Id.Partition.Topic).Add(row);
-        _digest.Add((row.End << 8) | (byte)row.State.Phase);
+        _digest.Add((row.End << 8) | (byte)row.Stored.Phase);
     }
 
     public void RemoveRow(JobSpan row)

@@ -25,6 +25,9 @@ internal sealed class GroupStep(GroupTable table, ITopicPartitions topics, LogIn
     /// <summary>The entry's time.</summary>
     public long TimestampUs { get; } = timestampUs;
 
+    /// <summary>The number of further jobs that a trim ends at once, in all queues and partitions of a topic.</summary>
+    public int ExpiriesLeft { get; set; } = table.Bounds.RowsPerEntry;
+
     /// <summary>What was done to which groups.</summary>
     public IReadOnlyList<GroupEdit> Edits => _edits;
 

@@ -18,6 +18,8 @@ internal sealed partial class InMemoryLedger(GroupStep step, GroupEdit edit) : J
 
     private EndedJobs Ended => Queue.Ended;
 
+    public override void Assign(Job job, JobState state) => Edit.UpdateJob(job, state);
+
     public override void Acknowledge(Job job)
     {
         Remove(job);

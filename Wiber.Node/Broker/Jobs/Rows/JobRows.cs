@@ -235,8 +235,8 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
         byte[] value = row.Encode();
         _heldCount += row.State.IsHeld ? sign : 0;
         _checksum = unchecked(_checksum + (sign * DigestHash.Of(partition).AddBytes(value).Value));
-        Change(KeyOf(ListOf(row.State), partition, row.End - 1), value, sign);
-        foreach ((JobList index, long scope, long order) in IndexesOf(row.State))
+        Change(KeyOf(ListOf(row.Stored), partition, row.End - 1), value, sign);
+        foreach ((JobList index, long scope, long order) in IndexesOf(row.Stored))
         {
             Change(KeyOf(index, scope, order) with { Tie = Pack(row.Id) }, [], sign);
         }

@@ -1,8 +1,9 @@
 namespace Wiber.Node.Broker.Jobs.Runs;
 
 /// <summary>
-/// The lists of the <see cref="RunTable"/>, each with the scope, order and tie of its keys. Those up to <see cref="Stale"/> have
-/// owner 0. The others are owned by their root, so that removing it drops them at once. The numbers are stored: never change one.
+/// The lists of the <see cref="RunTable"/>, each with the scope, order and tie of its keys. Those up to <see cref="Releasable"/>
+/// have owner 0. The others are owned by their root, so that removing it drops them at once.
+/// The numbers are stored: never change one.
 /// </summary>
 internal enum RunIndex
 {
@@ -26,6 +27,9 @@ internal enum RunIndex
 
     /// <summary>The <see cref="JobStretch"/>es whose members are not up to date: 0, a number.</summary>
     Stale = 7,
+
+    /// <summary>The runs that <see cref="Model.StoredRun.CanRelease"/>, and that a later entry releases: 0, root, number.</summary>
+    Releasable = 8,
 
     /// <summary>The runs: 0, number.</summary>
     Runs = 10,

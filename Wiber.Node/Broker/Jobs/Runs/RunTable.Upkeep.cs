@@ -12,6 +12,9 @@ internal sealed partial class RunTable
     /// <summary>Whether the current entry has left anything to update or store.</summary>
     public bool HasChanges => _touched.Count + _changed.Count > 0 || _checksum != _storedChecksum;
 
+    /// <summary>Whether an entry has left members to update, so that any count may be wrong.</summary>
+    public bool HasStale => _table.Seek(KeyOf(RunIndex.Stale, 0, long.MinValue)) is not null;
+
     /// <summary>Notes that the jobs from one up to, but not including, an offset may have changed.</summary>
     public void Touch(long owner, JobId first, long to) =>
         _touched.Add(new JobStretch(owner, JobRows.Pack(first), JobRows.Pack(first with { Offset = to })));
@@ -27,9 +30,9 @@ internal sealed partial class RunTable
 
     /// <summary>Whether an entry of upkeep would change anything at a timestamp.</summary>
     public bool HasUpkeep(long nowUs) =>
-        _lastNumber > 0 && (_table.Seek(KeyOf(RunIndex.Stale, 0, long.MinValue)) is not null || ListDue(nowUs).Any());
+        _lastNumber > 0 && (HasStale || _table.Seek(KeyOf(RunIndex.Releasable, 0, long.MinValue)) is not null || ListDue(nowUs).Any());
 
-    /// <summary>Touches the oldest stretches that were postponed.</summary>
+    /// <summary>Touches the oldest stretches that were postponed, and the runs whose release was.</summary>
     public void Resume(int count)
     {
         foreach ((JobRowKey key, byte[]? value) in _table.List(KeyOf(RunIndex.Stale, 0, long.MinValue)).Take(count))
@@ -37,6 +40,11 @@ internal sealed partial class RunTable
             var reader = new FieldReader(value);
             _touched.Add(new JobStretch(reader.ReadInt64(), reader.ReadInt64(), reader.ReadInt64()));
             Set(key, null);
+        }
+
+        foreach ((JobRowKey key, _) in _table.List(KeyOf(RunIndex.Releasable, 0, long.MinValue)).Take(count))
+        {
+            Put(Find(key.Order, key.Tie)!);
         }
     }
 

@@ -22,6 +22,9 @@ internal sealed partial class RunTable
     private long _checksum;
     private long _storedChecksum;
 
+    /// <summary>Positions without a member, so that the jobs outside of runs are leased without a search for each.</summary>
+    private JobStretch _withoutMembers;
+
     public RunTable(JobRowTable table)
     {
         _table = table;
@@ -54,6 +57,34 @@ internal sealed partial class RunTable
 
     public RunMember? FindMember(long owner, JobId job) =>
         Count > 0 && FindAnyMember(owner, JobRows.Pack(job)) is { } member && IsLive(member.Root) ? member : null;
+
+    /// <summary>
+    /// Whether a job is a follow-up whose counts are missing or outdated. They are outdated if it, or another job of its run, has
+    /// ended and runs again.
+    /// </summary>
+    public bool MustWait(long owner, JobId job)
+    {
+        long position = JobRows.Pack(job);
+        if (owner == _withoutMembers.Owner && position >= _withoutMembers.From && position < _withoutMembers.To)
+        {
+            return false;
+        }
+
+        JobRowEntry? next = SeekMember(owner, position);
+        _withoutMembers = new JobStretch(owner, position, next?.Key.Order ?? long.MaxValue);
+        return next?.Key.Order == position
+            && RunMember.Decode(next.Value.Value!) is { IsFollowUp: true } member && IsLive(member.Root)
+            && (member.IsHeld || member.Outcome != RunOutcome.Unfinished || member.AwaitedGeneration != FindParent(member)!.Generation);
+    }
+
+    /// <summary>Begins a new <see cref="StoredRun.Generation"/> of each run that contains a member.</summary>
+    public void NoteRerun(RunMember member)
+    {
+        foreach (StoredRun run in ListRunsOf(member))
+        {
+            Put(run with { Generation = run.Generation + 1 });
+        }
+    }
 
     /// <summary>The runs that contain a member, innermost first.</summary>
     public IEnumerable<StoredRun> ListRunsOf(RunMember member)
@@ -106,6 +137,7 @@ internal sealed partial class RunTable
     /// <summary>Adds a member, or replaces one.</summary>
     public void Put(RunMember? before, RunMember after)
     {
+        _withoutMembers = default;
         if (before is not null)
         {
             Tally(before, -1);
@@ -180,6 +212,11 @@ internal sealed partial class RunTable
             yield return KeyOf(RunIndex.Open, HashOf(run.Schedule, run.First.Partition.Topic), run.Number);
         }
 
+        if (run.CanRelease)
+        {
+            yield return KeyOf(RunIndex.Releasable, 0, run.Root, run.Number);
+        }
+
         if (run.CheckUs > 0)
         {
             yield return KeyOf(RunIndex.ByCheck, 0, run.CheckUs, run.Number);
@@ -222,6 +259,7 @@ internal sealed partial class RunTable
             {
                 Counts = run.Counts.Add(member.Outcome, sign),
                 HeldCount = run.HeldCount + (isHeld && member.Outcome == RunOutcome.Unfinished ? sign : 0),
+                FormerlyDead = run.FormerlyDead + (member is { WasDead: true, Outcome: not RunOutcome.Dead } ? sign : 0),
             });
             isHeld = run.IsHeld;
         }

@@ -35,6 +35,12 @@ internal abstract class JobLedger(GroupStep step, GroupEdit edit)
         : step.Topics.CountRetained(id.Partition, id.Offset, id.Offset + 1) == 0 ? JobPhase.Cancelled
         : null;
 
+    /// <summary>Gives a job to a member, or changes the state of a job that stays with its holder.</summary>
+    public abstract void Assign(Job job, JobState state);
+
+    /// <summary>Makes a job wait instead of being leased if it may not run, and returns whether it did.</summary>
+    public virtual bool TryDefer(Job job) => false;
+
     /// <summary>Ends a job that succeeded.</summary>
     public abstract void Acknowledge(Job job);
 

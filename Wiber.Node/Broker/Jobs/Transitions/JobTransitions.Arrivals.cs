@@ -40,13 +40,13 @@ internal sealed partial class JobTransitions
 
     public void NoteStored(IReadOnlyList<JobArrival> arrivals)
     {
-        foreach ((JobId id, JobState? delayed, string? addressee, long original) in arrivals)
+        foreach ((JobId id, long key, int kibibytes, JobStart start) in arrivals)
         {
-            if (delayed is { } state)
+            if (start.SentBackTo is null && FindWait(id, new JobState(0, key, kibibytes), start) is { } waiting)
             {
-                AddAhead(new JobSpan(id, state));
+                AddAhead(new JobSpan(id, waiting));
             }
-            else if (addressee == Edit.Group.Name)
+            else if (start.SentBackTo == Edit.Group.Name && start.Original is { } original)
             {
                 LinkCopy(new SentBackJob(id with { Offset = original }, id.Offset));
             }
@@ -85,24 +85,19 @@ internal sealed partial class JobTransitions
     private void Add(JobId id, ScannedJobs run, JobSpan? row)
     {
         var state = new JobState(0, run.Key, run.Kibibytes);
-        if (row is null && run.DueUs > Step.Topics.Rewinds.ToCluster(Step.TimestampUs))
+        if (row is { State.Phase: JobPhase.Unscanned } noted)
         {
-            // The queue did not read the partition when the job was stored, or replays a job that ran early.
-            AddRow(new JobSpan(id, state with { Phase = JobPhase.Delayed, TimeUs = run.DueUs }));
+            Move(noted, Admit(id, state with { TimeUs = Step.TimestampUs, Attempts = noted.State.Attempts, Note = noted.State.Note }));
         }
-        else if (row is { State.Phase: JobPhase.Unscanned } noted)
+        else if (row is null)
         {
-            Move(noted, Enqueue(id, state with { TimeUs = Step.TimestampUs, Note = noted.State.Note }));
-        }
-        else if (row is null && Enqueue(id, state) is var added)
-        {
-            if (added.Phase == JobPhase.Blocked)
+            // A delay is left if the queue did not read the partition when the job was stored, or replays a job that ran early.
+            bool isDue = run.DueUs <= Step.Topics.Rewinds.ToCluster(Step.TimestampUs);
+            var job = new JobSpan(id, Admit(id, state, new JobStart { DueUs = isDue ? 0 : run.DueUs }));
+            Insert(job);
+            if (job.State.IsHeld)
             {
-                AddRow(new JobSpan(id, added));
-            }
-            else
-            {
-                Edit.AddJob(id, added);
+                NoteForRuns(id, job.End);
             }
         }
     }
@@ -132,7 +127,7 @@ internal sealed partial class JobTransitions
             ScanOffsets[row.Id.Partition] = row.End;
         }
 
-        AddRow(row);
+        Insert(row);
     }
 
     /// <summary>Advances the scan offset, and returns whether it passed a row. The caller adds or ends the other jobs.</summary>
@@ -206,6 +201,6 @@ internal sealed partial class JobTransitions
             first = previous.Id;
         }
 
-        AddRow(new JobSpan(first, RangeTo(end, Step.TimestampUs)));
+        Insert(new JobSpan(first, RangeTo(end, Step.TimestampUs)));
     }
 }

@@ -50,7 +50,7 @@ internal sealed partial class JobTransitions
                 CancelUnread(id, sign(JobNote.None));
                 return true;
             case { State: { Holder: { } holder, Phase: not (JobPhase.Cancelling or JobPhase.Exhausted) } state }:
-                Edit.UpdateJob(Queue.Find(id)!, state with { Phase = JobPhase.Cancelling, Note = sign(state.Details) });
+                Move(new JobSpan(id, state), state with { Phase = JobPhase.Cancelling, Note = sign(state.Details) });
                 Edit.Concern(holder);
                 return true;
             case { State: { Holder: null, IsRecord: false } or { Phase: JobPhase.Dead } } job:
@@ -72,10 +72,10 @@ internal sealed partial class JobTransitions
         {
             case { Phase: JobPhase.Dead } when CanRevive(job):
                 RemoveLetter(job);
-                Move(job, Enqueue(
+                Move(job, Admit(
                     id, new JobState(0, state.Key, state.Kibibytes) { TimeUs = Step.TimestampUs, Note = sign(JobNote.None) }));
                 return true;
-            case { Phase: JobPhase.Delayed, IsHeld: false }:
+            case { Phase: JobPhase.Delayed }:
                 Wake(job, sign(state.Details));
                 return true;
             case { Phase: JobPhase.Retrying or JobPhase.Postponed } or { Phase: JobPhase.Waiting, Attempts: > 0 }:
@@ -111,31 +111,14 @@ internal sealed partial class JobTransitions
         JobId copy = sent.Original with { Offset = sent.CopyOffset };
         if (IsUnread(copy))
         {
-            AddRow(new JobSpan(copy, new JobState { Phase = JobPhase.Unscanned, Note = sign(JobNote.None) }));
+            Insert(new JobSpan(copy, new JobState { Phase = JobPhase.Unscanned, Note = sign(JobNote.None) }));
             return copy;
         }
 
         return Queue.FindSpan(copy) is { State.IsRecord: false } job ? Annotate(job, sign(job.State.Details)).Id : null;
     }
 
-    private JobSpan Annotate(JobSpan job, JobNote note) => Relist(job, job.State with { Note = note });
-
-    /// <summary>Changes a job's note or time, but not its phase.</summary>
-    private JobSpan Relist(JobSpan job, JobState state)
-    {
-        JobSpan changed = job with { State = state };
-        if (Queue.Find(job.Id) is { } loaded)
-        {
-            Edit.UpdateJob(loaded, state);
-        }
-        else
-        {
-            RemoveRow(job);
-            AddRow(changed);
-        }
-
-        return changed;
-    }
+    private JobSpan Annotate(JobSpan job, JobNote note) => Replace(job, job.State with { Note = note });
 
     /// <summary>Ends a delay. A job past the scan offset waits for the scan, or it would overtake earlier jobs of its key.</summary>
     private void Wake(JobSpan job, JobNote? note)
@@ -143,7 +126,7 @@ internal sealed partial class JobTransitions
         JobState state = job.State with { TimeUs = Step.TimestampUs, Note = note };
         Move(
             job,
-            job.Id.Offset < Touch(job.Id.Partition) ? Enqueue(job.Id, state)
+            job.Id.Offset < Touch(job.Id.Partition) ? Admit(job.Id, state)
                 : note is null ? null
                 : state with { Phase = JobPhase.Unscanned });
     }
@@ -174,7 +157,7 @@ internal sealed partial class JobTransitions
     }
 
     /// <summary>
-    /// Lets the scan find a job again, unless it is delayed or cancelled, continues as a copy, or has only its letter left.
+    /// Lets the scan find a job again, unless it is deferred or cancelled, continues as a copy, or has only its letter left.
     /// </summary>
     private void Forget(JobSpan job, long from)
     {
@@ -189,7 +172,7 @@ internal sealed partial class JobTransitions
                 Move(job, null);
                 break;
             case JobPhase.Done or JobPhase.Expired when FindRemoval(job.Id) is null:
-            case < JobPhase.Dead and not JobPhase.Delayed:
+            case < JobPhase.Dead when !job.State.IsDeferred:
                 Move(job, null);
                 break;
         }

@@ -42,9 +42,13 @@ internal sealed partial class JobTransitions
     {
         foreach (JobSpan job in jobs.Select(id => Queue.FindSpan(id)).OfType<JobSpan>())
         {
-            if (job.State.IsHeld || (job.State.Phase == JobPhase.Retrying && job.State.TimeUs > Step.TimestampUs))
+            if (job.State.IsHeld)
             {
-                Relist(job, job.State with { TimeUs = job.State.IsHeld ? JobState.ReleasedUs : Step.TimestampUs });
+                Move(job, job.State with { Phase = JobPhase.Delayed, TimeUs = JobState.ElapsedUs });
+            }
+            else if (job.State.Phase == JobPhase.Retrying && job.State.TimeUs > Step.TimestampUs)
+            {
+                Replace(job, job.State with { TimeUs = Step.TimestampUs });
             }
         }
     }

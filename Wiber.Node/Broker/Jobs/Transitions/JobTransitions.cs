@@ -7,7 +7,8 @@ namespace Wiber.Node.Broker.Jobs.Transitions;
 
 /// <summary>
 /// Moves jobs between memory, their rows and their end. Memory holds only jobs that can run, so at most one of each key. A job
-/// that is done needs no row. Every change goes through <see cref="Move"/>, which keeps keys, records and counts in step.
+/// that is done needs no row. A job gets its first state from <see cref="Insert"/>, and every later one from <see cref="Move"/>,
+/// which keeps keys, records and counts in step. <see cref="FindWait"/> decides whether it may run.
 /// </summary>
 internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : JobLedger(step, edit)
 {
@@ -17,6 +18,8 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
     private JobBounds Bounds => Step.Table.Bounds;
 
     private bool IsDeclared => Queue.Policy is not null;
+
+    public override void Assign(Job job, JobState state) => Move(new JobSpan(job.Id, job.State), state);
 
     public override void Acknowledge(Job job)
     {
@@ -72,16 +75,16 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
 
     public override void Expire(TopicPartition partition, long firstOffset)
     {
-        // Rows first, because their end can bring the next job of a key into memory. QueueUpkeep finds the rows that are left.
-        JobId[] parked =
-        [
-            .. ListRows(new JobId(partition, 0), firstOffset, JobRows.Unfinished).Take(Bounds.RowsPerEntry).Select(row => row.Id),
-        ];
-        foreach (JobId id in parked.Concat(ListInMemory(partition, 0, firstOffset)))
+        // Rows first, because their end can bring the next job of a key into memory. QueueUpkeep finds the jobs that are left.
+        bool isBounded = Step.Table.Supports(ClusterFeature.JobConditions);
+        int rowsMax = isBounded ? Step.ExpiriesLeft : Bounds.RowsPerEntry;
+        JobId[] parked = [.. ListRows(new JobId(partition, 0), firstOffset, JobRows.Unfinished).Take(rowsMax).Select(row => row.Id)];
+        foreach (JobId id in parked.Concat(ListInMemory(partition, 0, firstOffset)).TakeWhile(_ => !isBounded || Step.ExpiriesLeft > 0))
         {
             if (Queue.FindSpan(id) is { State: { Holder: null, IsRecord: false } } job)
             {
                 End(job, FindRemoval(id) ?? JobPhase.Expired);
+                Step.ExpiriesLeft--;
             }
         }
 
@@ -102,7 +105,7 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
 
     /// <summary>Whether a job is the first unfinished one of its key.</summary>
     private static bool HoldsKey(JobState? state) =>
-        state is { Key: not 0, IsRecord: false, Phase: not (JobPhase.Blocked or JobPhase.Delayed or JobPhase.Unscanned) };
+        state is { Key: not 0, IsRecord: false, IsDeferred: false, Phase: not (JobPhase.Blocked or JobPhase.Unscanned) };
 
     /// <summary>Ends a job that is unfinished or dead. A dead one keeps its letter, so that the letter can still be sent back.</summary>
     private void End(JobSpan job, JobPhase phase, JobId? letter = null, bool isByHand = false)
@@ -144,18 +147,30 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
         }
     }
 
-    /// <summary>Puts a job at the end of its key's line.</summary>
-    private JobState Enqueue(JobId id, JobState state)
+    /// <summary>Adds a job, or an outcome, that the queue does not know yet.</summary>
+    private void Insert(JobSpan job)
     {
-        bool isBlocked = state.Key != 0 && Queue.HasUnfinished(id.Partition.Topic, state.Key);
-        long sequence = ((long)Step.At.Value << SequenceBits) + _sequenceCount++;
-        return state with { Phase = isBlocked ? JobPhase.Blocked : JobPhase.Waiting, Sequence = sequence };
+        if (job.State.Phase == JobPhase.Waiting)
+        {
+            Edit.AddJob(job.Id, job.State);
+        }
+        else
+        {
+            AddRow(job);
+        }
     }
 
     /// <summary>Replaces the state of a job that is in memory or has a row. Without a new state, it is done or is scanned again.</summary>
     private void Move(JobSpan job, JobState? next, bool isLoaded = false)
     {
         (JobId id, JobState before) = job;
+        if (next is { Holder: not null } || (before.IsHeld && next?.Phase == JobPhase.Delayed))
+        {
+            // It stays where it is, and no key, record, offset or run is affected.
+            Replace(job, next.Value);
+            return;
+        }
+
         Touch(id.Partition);
         NoteForRuns(id, job.End);
         Job? loaded = Queue.Find(id);
@@ -200,6 +215,23 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
         {
             Move(blocked, blocked.State with { Phase = JobPhase.Waiting, TimeUs = Step.TimestampUs });
         }
+    }
+
+    /// <summary>Stores a new state of a job in the same place.</summary>
+    private JobSpan Replace(JobSpan job, JobState state)
+    {
+        JobSpan changed = job with { State = state };
+        if (Queue.Find(job.Id) is { } loaded)
+        {
+            Edit.UpdateJob(loaded, state);
+        }
+        else
+        {
+            RemoveRow(job);
+            AddRow(changed);
+        }
+
+        return changed;
     }
 
     /// <summary>

@@ -152,7 +152,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
                 Return(job, WithoutCrashes(rejected), JobPhase.Retrying, result.DelayMs);
                 break;
             case JobResultKind.Started when job.State.Phase == JobPhase.Alone:
-                edit.UpdateJob(job, job.State with { Phase = JobPhase.Started });
+                ledger.Assign(job, job.State with { Phase = JobPhase.Started });
                 break;
         }
     }
@@ -178,7 +178,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
         if (attemptsMax > 0 && attempts >= attemptsMax && counted.Phase != JobPhase.Cancelling)
         {
             JobNote? note = step.Table.Supports(ClusterFeature.JobRows) ? counted.Details with { IsFinal = true } : counted.Note;
-            edit.UpdateJob(job, counted with { Phase = JobPhase.Exhausted, Note = note });
+            ledger.Assign(job, counted with { Phase = JobPhase.Exhausted, Note = note });
         }
         else
         {
@@ -235,7 +235,10 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
         {
             Job suspect = topics.Select(topic => (mode == LeaseMode.Suspect ? topic.Suspects : topic.Isolated).Min)
                 .OfType<Job>().MinBy(job => job.State.TimeUs)!;
-            Hold(suspect, JobPhase.Alone, jobs);
+            if (!ledger.TryDefer(suspect))
+            {
+                Assign(suspect, JobPhase.Alone, jobs);
+            }
         }
 
         // A lease is of one topic. Start at a different one each time, so that a busy topic cannot starve the others.
@@ -260,21 +263,24 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
         {
             if (job.Id.Offset < step.Topics.FindBounds(job.Id.Partition)?.FirstOffset)
             {
-                // Retention has removed its message. The topic's index is discarded when it becomes empty, even for a moment.
+                // Retention has removed its message.
                 ledger.End(job, JobPhase.Expired);
-                topic = _queue.FindAvailable(job.Id.Partition.Topic) ?? topic;
+            }
+            else if (!ledger.TryDefer(job))
+            {
+                kibibytes += job.State.Kibibytes;
+                Assign(job, JobPhase.Leased, jobs);
                 continue;
             }
 
-            kibibytes += job.State.Kibibytes;
-            Hold(job, JobPhase.Leased, jobs);
+            // The topic's index is discarded when it becomes empty, even for a moment.
+            topic = _queue.FindAvailable(job.Id.Partition.Topic) ?? topic;
         }
     }
 
-    private void Hold(Job job, JobPhase phase, List<Job> jobs)
+    private void Assign(Job job, JobPhase phase, List<Job> jobs)
     {
-        edit.UpdateJob(
-            job, job.State with { Phase = phase, Holder = command.Member, Lease = step.At, TimeUs = step.TimestampUs });
+        ledger.Assign(job, job.State with { Phase = phase, Holder = command.Member, Lease = step.At, TimeUs = step.TimestampUs });
         jobs.Add(job);
     }
 

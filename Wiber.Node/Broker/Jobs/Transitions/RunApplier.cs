@@ -17,6 +17,8 @@ internal sealed class RunApplier(GroupStep step)
 
     private int Budget => step.Table.Bounds.RowsPerEntry;
 
+    private bool HasConditions => step.Table.Supports(ClusterFeature.JobConditions);
+
     /// <param name="plan">The children.</param>
     /// <param name="scheduled">The message of a schedule that has the parent's id, or null.</param>
     public void AddChildren(ChildPlan plan, RecentRun? scheduled)
@@ -38,7 +40,7 @@ internal sealed class RunApplier(GroupStep step)
             if (plan.Link.Waits)
             {
                 Change(queue, jobs =>
-                    jobs.NoteStored([.. plan.Added.Values.Select(each => new JobArrival(each.Id, each.Child.Held))]));
+                    jobs.NoteStored([.. plan.Added.Values.Select(each => each.Child.Arrival with { Id = each.Id })]));
             }
         }
     }
@@ -138,8 +140,15 @@ internal sealed class RunApplier(GroupStep step)
             Update(member);
         }
 
-        StoredRun[] awaited = [.. Runs.Changed.Where(run => run.HeldCount > 0 && run.HeldCount == run.Counts.Unfinished)];
-        Array.ForEach(awaited, Release);
+        // A wait must not end on counts that lag. A later entry releases the runs that are left.
+        StoredRun[] awaited = [.. Runs.Changed.Where(run => run.CanRelease)];
+        awaited = awaited.Length > 0 && HasConditions && Runs.HasStale ? [] : awaited;
+        int budget = HasConditions ? Budget : int.MaxValue;
+        foreach (StoredRun run in awaited.TakeWhile(_ => budget > 0))
+        {
+            budget -= Release(run);
+        }
+
         Runs.Complete(step.TimestampUs);
         return awaited.Length > 0;
     }
@@ -199,23 +208,33 @@ internal sealed class RunApplier(GroupStep step)
         {
             Job = job?.Id ?? member.Job,
             Outcome = outcome,
-            IsHeld = member.IsHeld && outcome == RunOutcome.Unfinished,
+            IsHeld = outcome == RunOutcome.Unfinished && (member.IsHeld || job?.State is { IsHeld: true }),
+            WasDead = member.WasDead || (HasConditions && member.Outcome == RunOutcome.Dead && outcome != RunOutcome.Dead),
         };
+        if (HasConditions && outcome == RunOutcome.Unfinished && member.Outcome != RunOutcome.Unfinished)
+        {
+            Runs.NoteRerun(member);
+        }
+
         if (next != member)
         {
             Runs.Put(member, next);
         }
     }
 
-    private void Release(StoredRun run)
+    /// <summary>Returns the number of jobs. If more are held than one entry may release, the others wait for those too.</summary>
+    private int Release(StoredRun run)
     {
-        RunMember[] held = [.. Runs.ListHeld(run)];
+        RunMember[] held = [.. Runs.ListHeld(run).Take(Budget)];
+        RunCounts counts = run.Counts with { Unfinished = 0 };
         Array.ForEach(
-            held, member => Runs.Put(member, member with { IsHeld = false, Awaited = run.Counts with { Unfinished = 0 } }));
+            held, member => Runs.Put(member, member with { IsHeld = false, Awaited = counts, AwaitedGeneration = run.Generation }));
         foreach (var queue in held.GroupBy(_finder.FindQueue, member => member.Job).Where(each => each.Key is not null))
         {
             Change(queue.Key!, jobs => jobs.MakeDue(queue));
         }
+
+        return held.Length;
     }
 
     private void Change(ConsumerGroup queue, Action<JobTransitions> change) => new SteeringApplier(step).Change(queue, change);

@@ -5,7 +5,7 @@ import { count, duration } from '../core/format.js';
 
 /**
  * @typedef {{ id: string, state: string, unfinished: number, done: number, dead: number, cancelled: number, startedAt: string,
- *   endedAt?: string }} RunSummary
+ *   died?: number, endedAt?: string }} RunSummary
  */
 
 export const mainStates = ['waiting', 'running', 'retrying', 'postponed', 'dead', 'done'];
@@ -30,9 +30,9 @@ export const runDuration = ({ startedAt, endedAt }) =>
   duration(Math.max(0, (endedAt ? Date.parse(endedAt) : Date.now()) - Date.parse(startedAt)));
 
 /** @param {RunSummary} run */
-export const runCounts = ({ dead, cancelled, unfinished, done }) =>
+export const runCounts = ({ dead, cancelled, unfinished, done, died = 0 }) =>
   Object.entries({ dead, cancelled, unfinished, done }).filter(([, jobs]) => jobs > 0)
-    .map(([state, jobs]) => `${count(jobs)} ${state}`).join(', ');
+    .map(([state, jobs]) => `${count(jobs)} ${state}`).join(', ') + (died > dead ? ` (${count(died)} died)` : '');
 
 /** @param {RunSummary} run */
 export const describeRun = run => `${run.state} after ${runDuration(run)}: ${runCounts(run)}`;
