@@ -28,11 +28,11 @@ internal sealed class DelayedWork(MessageBroker broker, DelayTally tally)
     {
         bool areMessages = topic == PlannedDelivery.WaitingTopic;
         int count = 0;
-        if ((areMessages || JobArrival.MayBeIn(batch)) && MessageBatchReader.TryOpen(batch, out MessageBatchReader messages, out _))
+        if ((areMessages || JobStart.MayBeIn(batch)) && MessageBatchReader.TryOpen(batch, out MessageBatchReader messages, out _))
         {
             while (messages.MoveNext())
             {
-                count += areMessages || JobArrival.FindDueUs(messages.Current) > now.Us ? 1 : 0;
+                count += areMessages || JobStart.ReadDueUs(messages.Current) > now.Us ? 1 : 0;
             }
         }
 

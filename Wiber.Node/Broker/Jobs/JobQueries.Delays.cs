@@ -15,7 +15,7 @@ internal sealed partial class JobQueries
 
     /// <summary>The delayed jobs of a queue in a topic that are due next.</summary>
     public JobId[] ListDelayed(string queue, string topic, int count) => Read(() => ListRows(Topics.FindTopic(topic)?.Topic)
-        .Where(rows => rows.Group == queue).SelectMany(rows => rows.List(JobList.ByDelay, through: JobState.HeldUs - 1))
+        .Where(rows => rows.Group == queue).SelectMany(rows => rows.List(JobList.ByDelay, through: JobSpan.HeldUs - 1))
         .Take(count).Select(due => due.Id).ToArray());
 
     /// <summary>The partitions that can have a delayed job.</summary>

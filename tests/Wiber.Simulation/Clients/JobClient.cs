@@ -111,7 +111,7 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
                 $"{QueueModel.Name}/{parent.Offset}", parent.Partition.Partition, parent.Offset,
                 waits && world.Mutant != Mutant.JobIgnoresItsRun);
             _lastChild =
-                link.AddTo(Encode(model.Topics.Find(parent.Partition.Topic)!, waits ? QueueModel.WaitMark : "", link.Headers[0]));
+                link.AddTo(Encode(model.Topics.Find(parent.Partition.Topic)!, waits ? QueueModel.WaitMark : "", new JobStart { Parent = link }));
         }
 
         return Proposal.Of(EntryKind.Messages, _lastChild);
@@ -119,11 +119,11 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
 
     private Proposal CreateDelayedJob(ModelTopic topic)
     {
-        string dueUs = (NowUs + world.Random.Next(1, 5_000_000)).ToString(CultureInfo.InvariantCulture);
-        return Proposal.Of(EntryKind.Messages, Encode(topic, idSuffix: "", new MessageHeader(QueueJob.DueHeader, dueUs)));
+        var start = new JobStart { DueUs = NowUs + world.Random.Next(1, 5_000_000) };
+        return Proposal.Of(EntryKind.Messages, Encode(topic, idSuffix: "", start));
     }
 
-    private byte[] Encode(ModelTopic topic, string idSuffix, MessageHeader header)
+    private byte[] Encode(ModelTopic topic, string idSuffix, JobStart start)
     {
         ulong number = ClientOracle.NumberOf(client, ++_operation, 0);
         world.Oracle.Sent(topic.Name, number);
@@ -132,7 +132,7 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
         {
             Id = number.ToString("x", CultureInfo.InvariantCulture) + idSuffix,
             Key = $"{world.Random.Next(3)}",
-            Headers = new[] { header },
+            Headers = start.AddTo([]),
             Payload = BitConverter.GetBytes(number),
         };
         var writer = new MessageBatchWriter();

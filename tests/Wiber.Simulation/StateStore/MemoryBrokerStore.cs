@@ -97,10 +97,14 @@ internal sealed class MemoryBrokerStore : IBrokerStore
             .Where(batch => batch.Sequence <= through).OrderBy(batch => batch.Sequence),
     ];
 
+    /// <summary>The calls of <see cref="SeekJobRow"/>.</summary>
+    public long JobRowReads { get; private set; }
+
     public JobRowEntry? SeekJobRow(JobRowKey from)
     {
         lock (_gate)
         {
+            JobRowReads++;
             if (_jobRows is null)
             {
                 _jobRows = new SortedSet<JobRowEntry>(_flushed.JobRows, _flushed.JobRows.Comparer);
@@ -157,7 +161,10 @@ internal sealed class MemoryBrokerStore : IBrokerStore
         {
             ThrowIfFull();
 
-            _jobRows = delta.JobRows.Entries.Count > 0 ? null : _jobRows;
+            if (_jobRows is not null)
+            {
+                MemoryBrokerContents.ApplyJobRows(delta.JobRows, _jobRows);
+            }
 
             // The broker reuses the arrays of these rows.
             _unflushed.Add(delta with

@@ -82,7 +82,7 @@ internal sealed class JobRows(JobRowTable table, long owner, string group, int t
     public long Count(JobList list, long scope) => _numbers.GetValueOrDefault(((int)list, scope));
 
     /// <summary>Counts the delayed jobs that wait for a time, and not for a run.</summary>
-    public long CountTimed() => Count(JobList.Delayed) - (_heldCount ??= List(JobList.ByDelay, from: JobState.HeldUs).LongCount());
+    public long CountTimed() => Count(JobList.Delayed) - (_heldCount ??= List(JobList.ByDelay, from: JobSpan.HeldUs).LongCount());
 
     /// <summary>The scopes in which a list has entries, in ascending order.</summary>
     public long[] ListScopes(JobList list) =>

@@ -9,6 +9,9 @@ namespace Wiber.Simulation.Checks.Models;
 /// <param name="order">Its place in the log among all jobs.</param>
 internal sealed class ModelJob(JobId id, string? key, int order)
 {
+    /// <summary>The <see cref="DelayedUntilUs"/> of a job that waits for its run.</summary>
+    public const long HeldUs = long.MaxValue;
+
     private bool _isExhausted;
 
     public JobId Id => id;

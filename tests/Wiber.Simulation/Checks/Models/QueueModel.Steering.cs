@@ -47,7 +47,7 @@ internal sealed partial class QueueModel
             }
         }
 
-        foreach (ModelJob job in FindJobs(command.Retried).Where(job => job.DelayedUntilUs != JobState.HeldUs))
+        foreach (ModelJob job in FindJobs(command.Retried).Where(job => job.DelayedUntilUs != ModelJob.HeldUs))
         {
             bool isRevived = job.End == JobEnd.Dead && !IsRemoved(job.Id) && Owns(job);
             RevivedCount += isRevived ? 1 : 0;

@@ -55,7 +55,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
     /// <summary>Whether deleting the topic of the declared queue removes its members.</summary>
     public bool EndsWithTopic { get; set; }
 
-    public bool HasDelayedJobs => _jobs.Exists(job => job.DelayedUntilUs < JobState.HeldUs);
+    public bool HasDelayedJobs => _jobs.Exists(job => job.DelayedUntilUs < ModelJob.HeldUs);
 
     public bool Owns(ModelTopic? topic) => topic is not null && topic.Name == _policy?.Topic;
 
@@ -243,13 +243,14 @@ internal sealed partial class QueueModel(ModelTopics topics)
     private void CheckJob(LogIndex index, ModelJob job, JobState state)
     {
         Check.That(
-            job.DelayedUntilUs == (state.Phase == JobPhase.Delayed ? state.TimeUs : null),
+            job.DelayedUntilUs == (state.IsHeld ? ModelJob.HeldUs : state.Phase == JobPhase.Delayed ? state.TimeUs : null),
             $"{job.Id} is {state.Phase} after entry {index}, but its delay is '{job.DelayedUntilUs}'");
         if (job.Holder is null && state.Holder is not null)
         {
             Check.That(
                 state.Holder == _exchange?.Member && state.Lease == index && !_isPaused,
                 $"entry {index} must not lease {job.Id} to {state.Holder}");
+            CheckAwaited(index, job);
             Check.That(_nowUs >= job.DueUs, $"entry {index} leases {job.Id} although it is postponed");
             Check.That(
                 _limit == 0 || _jobs.Count(other => other.Holder is not null) < _limit, $"entry {index} exceeds the limit of {_limit} jobs");

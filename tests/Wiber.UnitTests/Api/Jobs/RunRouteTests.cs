@@ -50,6 +50,50 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
     }
 
     [Fact]
+    public async Task Parents_with_one_id_in_two_queues_each_get_their_children()
+    {
+        (string import, string export, string mail) = await CreateQueuesAsync();
+        await _admin.StartAsync(import, "", "night");
+        await _admin.StartAsync(export, "", "night");
+        async Task<string> StartAsync(string queue, params string[] ids) => string.Join(
+            ' ', (await _admin.StartAsync(mail, $"parent={queue}/night", ids)).EnumerateArray()
+                .Select(job => $"{job.GetProperty("id")}@{job.GetProperty("offset")}"));
+
+        Assert.Equal("night/report@0", await StartAsync(import, "report"));
+        Assert.Equal($"{export}/night/report@1 night/own@2", await StartAsync(export, "report", "own"));
+
+        Assert.Equal($"{export}/night/report@1 night/own@2", await StartAsync(export, "report", "own"));
+        Assert.Equal("night/report@0", await StartAsync(import, "report"));
+        Assert.Equal("running: report waiting, own waiting, night waiting", await _admin.ListAsync($"{export}/night"));
+    }
+
+    [Fact]
+    public async Task A_retry_of_a_run_takes_the_follow_ups_last_and_the_innermost_of_them_first()
+    {
+        (string split, string rows, string summary) = await CreateQueuesAsync();
+        await _admin.StartAsync(split, "", "night");
+        await _admin.StartAsync(summary, $"after={split}/night", "total");
+        await _admin.StartAsync(rows, $"parent={split}/night", "ana");
+        await _admin.StartAsync(summary, $"after={rows}/night/ana", "subtotal");
+        await _admin.RunNextAsync(split);
+        foreach (string queue in (string[])[rows, summary, summary])
+        {
+            await _admin.RunNextAsync(queue, fails: true);
+        }
+
+        await foreach (IReadOnlyList<QueueJob> jobs in new RunJobs(_admin.Client, new() { Run = $"{split}/night" }).ListToRetryAsync(default))
+        {
+            QueueJob retried = Assert.Single(await _admin.Client.RetryJobsAsync(jobs[0].Queue, [.. jobs.Select(job => job.ToRange())]));
+            Assert.Equal(retried.Queue == summary, retried.WaitsFor is not null);
+        }
+
+        await _admin.RunNextAsync(rows);
+        await _admin.RunNextAsync(summary);
+        LeaseResponse total = await _admin.LeaseAsync(summary);
+        Assert.Equal("3 done (3 died)", Assert.Single(total.Runs!)!.ToString());
+    }
+
+    [Fact]
     public async Task A_parent_that_runs_again_starts_nothing_twice_and_reports_a_changed_input()
     {
         (string split, string rows) = (await _admin.CreateQueueAsync(), await _admin.CreateQueueAsync());

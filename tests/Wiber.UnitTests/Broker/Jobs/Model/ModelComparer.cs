@@ -3,7 +3,6 @@ using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Jobs;
 using Wiber.Node.Background.Jobs;
-using Wiber.Node.Broker.Model;
 using GroupDescription = Wiber.Node.Broker.Groups.GroupDescription;
 using QueueCounts = Wiber.Node.Broker.Jobs.QueueCounts;
 
@@ -70,7 +69,7 @@ internal sealed class ModelComparer(ModelWorld world)
         }
 
         Assert.Equal(job.IsHeld, found.WaitsFor is not null);
-        if (job is { State: JobStatus.Retrying or JobStatus.Postponed, IsHeld: false, Due.LatestUs: > JobState.ReleasedUs })
+        if (job is { State: JobStatus.Retrying or JobStatus.Postponed, IsHeld: false, Due.LatestUs: > 0 })
         {
             Assert.InRange(ToMicroseconds(found.NextRetry)!.Value, job.Due.EarliestUs, job.Due.LatestUs);
         }

@@ -43,13 +43,15 @@ internal sealed class ModelFamilies(ModelWorld world)
         TestMessage[] messages =
         [
             .. Enumerable.Range(0, world.Random.Next(1, 4)).Select(i => new TestMessage(
-                $"child {world.Node.Log.Count} {i}", world.Chance(50) ? $"{parent.Name}/{world.Random.Next(4)}" : null, key)),
+                $"child {world.Node.Log.Count} {i}", world.Chance(50) ? $"id {world.Random.Next(4)}" : null, key)),
         ];
         string[] identities = Array.ConvertAll(messages, each => each.Id ?? $"{lane} {position.Next++}");
         world.Note($"{(link.Waits ? "after" : "children of")} {parent.Name} ({job}): {string.Join(", ", identities)}");
 
+        int? delayMs = !link.Waits && world.Chance(25) ? 4_000 : null;
+        long? dueUs = world.Node.WallUs + (delayMs * 1_000L);
         ulong sequence = (ulong)world.Node.Log.Count;
-        ApplyOutcome outcome = world.Node.Publish(ModelWorld.Topic, partition, link, sequence, messages);
+        ApplyOutcome outcome = world.Node.Start(partition, messages, delayMs, link, sequence);
         Assert.Equal(Expect(parent, identities.Except(parent.Children.Keys).Count(), link), outcome.Status);
         if (!outcome.IsStored)
         {
@@ -62,10 +64,10 @@ internal sealed class ModelFamilies(ModelWorld world)
         }
 
         _roots.AddRange(Find(job) is null ? [parent] : []);
-        JobId[] positions = [.. messages.Select((message, i) => Add(parent, identities[i], message, outcome[i], link.Waits))];
+        JobId[] positions = [.. messages.Select((message, i) => Add(parent, identities[i], message, outcome[i], link.Waits, dueUs))];
         if (world.Chance(20))
         {
-            ApplyOutcome retry = world.Node.Publish(ModelWorld.Topic, partition, link, sequence, messages);
+            ApplyOutcome retry = world.Node.Start(partition, messages, delayMs, link, sequence);
             Assert.Equal(positions, messages.Select((_, i) => world.PositionOf(ModelWorld.Topic, retry[i])));
         }
     }
@@ -89,6 +91,11 @@ internal sealed class ModelFamilies(ModelWorld world)
             bool hasMessage = world.Broker.FindTopicName(first.Partition.Topic) is not null
                 && world.Broker.FindMessage(ModelWorld.Topic, first.Partition.Partition, first.Offset) is not null;
             Assert.Equal((root.Name, root.Counts is not { Unfinished: 0, Dead: 0 } || hasMessage), (root.Name, isKept));
+            foreach (ModelMember member in isKept ? [] : root.Run)
+            {
+                (member.Job.IsFollowUp, member.Job.MustWait) = (false, false);
+            }
+
             _roots.RemoveAll(each => each == root && !isKept);
         }
 
@@ -102,8 +109,14 @@ internal sealed class ModelFamilies(ModelWorld world)
         var heldBefore = Members.ToDictionary(each => each, each => each.HeldCount);
         foreach (ModelMember member in Members)
         {
-            member.Outcome = OutcomeOf(member);
-            member.IsHeld &= member.Outcome == RunOutcome.Unfinished;
+            RunOutcome outcome = OutcomeOf(member);
+            for (ModelMember? run = member; run is not null && outcome == RunOutcome.Unfinished && member.Outcome != outcome; run = run.Parent)
+            {
+                Array.ForEach([.. run.Children.Values], child => child.Job.MustWait = child.Job.IsFollowUp);
+            }
+
+            (member.Outcome, member.HasDied) = (outcome, member.HasDied || outcome == RunOutcome.Dead);
+            member.IsHeld = outcome == RunOutcome.Unfinished && (member.IsHeld || member.Job.Current.IsHeld);
         }
 
         foreach (ModelMember parent in
@@ -111,11 +124,12 @@ internal sealed class ModelFamilies(ModelWorld world)
         {
             // An operation of several entries can end the wait before it cancels a job that the counts omit while it is unfinished.
             (RunCounts counts, long omittedMax) = (parent.Counts, Math.Max(0, heldBefore[parent] - parent.HeldCount));
-            foreach (ModelMember child in parent.Children.Values.Where(each => each.IsHeld))
+            foreach (ModelMember child in parent.Children.Values.Where(each => each.IsHeld)
+                .OrderBy(each => each.Job.Current.Position, JobId.Order).Take(world.Node.Bounds.RowsPerEntry))
             {
-                (child.IsHeld, child.Job.Due) = (false, (JobState.ReleasedUs, JobState.ReleasedUs));
-                RunCounts awaited =
-                    world.Broker.Jobs.ReadRuns(runs => runs.FindMember(ModelWorld.Queue, child.Job.Position)!.Awaited)!.Value;
+                ModelJob job = child.Job.Current;
+                (child.IsHeld, child.Job.MustWait, job.IsHeld, job.Due) = (false, false, false, job.IsHeld ? default : job.Due);
+                RunCounts awaited = world.Broker.Jobs.ReadRuns(runs => runs.FindMember(ModelWorld.Queue, job.Position)!.Awaited)!.Value;
                 Assert.Equal(counts with { Unfinished = 0, Cancelled = awaited.Cancelled }, awaited);
                 Assert.InRange(awaited.Cancelled, counts.Cancelled - omittedMax, counts.Cancelled);
             }
@@ -136,14 +150,20 @@ internal sealed class ModelFamilies(ModelWorld world)
         : link.Waits && parent.HeldCount + added > world.Node.Bounds.RowsPerEntry ? ApplyStatus.TooManyHeld
         : ApplyStatus.Stored;
 
-    private JobId Add(ModelMember parent, string identity, TestMessage message, MessageOutcome stored, bool waits)
+    private JobId Add(ModelMember parent, string identity, TestMessage message, MessageOutcome stored, bool waits, long? dueUs)
     {
         JobId position = world.PositionOf(ModelWorld.Topic, stored);
         Assert.Equal(parent.Children.ContainsKey(identity), stored.Duplicate);
         if (!stored.Duplicate)
         {
-            Model.Start(position, message, waits ? JobState.HeldUs : null, isDuplicate: false);
-            parent.Children.Add(identity, new ModelMember(Model.Jobs[position], $"member {++_count}", parent) { IsHeld = waits });
+            Model.Start(position, message with { Id = message.Id is { } id ? $"{parent.Name}/{id}" : null }, dueUs, isDuplicate: false);
+            ModelJob job = Model.Jobs[position];
+            parent.Children.Add(identity, new ModelMember(job, $"member {++_count}", parent) { IsHeld = waits });
+            if (waits)
+            {
+                (job.IsFollowUp, job.MustWait) = (true, true);
+                ModelQueue.Hold(job);
+            }
         }
 
         Assert.Equal(parent.Children[identity].Job.Position, position);
@@ -165,10 +185,10 @@ internal sealed class ModelFamilies(ModelWorld world)
 
     private void Compare(ModelMember parent)
     {
-        (RunCounts counts, bool hasEnded, string[] members) = world.Broker.Jobs.ReadRuns(runs =>
+        (RunCounts counts, long died, bool hasEnded, string[] members) = world.Broker.Jobs.ReadRuns(runs =>
         {
             StoredRun run = Assert.Single(runs.Find($"{ModelWorld.Queue}/{parent.Name}"));
-            return (run.Counts, run.EndedUs > 0, Enum.GetValues<RunOutcome>()
+            return (run.Counts, run.Died, run.EndedUs > 0, Enum.GetValues<RunOutcome>()
                 .SelectMany(
                     outcome => runs.ListMembers(run, outcome), (outcome, each) => $"{outcome} {ModelJob.Describe(each.Job)}")
                 .Order().ToArray());
@@ -176,6 +196,7 @@ internal sealed class ModelFamilies(ModelWorld world)
         Assert.Equal(
             parent.Run.Select(each => $"{each.Outcome} {ModelJob.Describe(each.Job.Current.Position)}").Order(), members);
         Assert.Equal((parent.Counts, parent.Counts.Unfinished == 0), (counts, hasEnded));
+        Assert.Equal(parent.Run.Count(each => each.HasDied), died);
     }
 
     private void Maintain(long nowUs)

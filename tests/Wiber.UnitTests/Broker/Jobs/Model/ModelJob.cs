@@ -1,4 +1,3 @@
-using System.Globalization;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
@@ -26,15 +25,19 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
 
     public bool IsDelayed { get; set; }
 
-    public bool IsHeld => IsDelayed && Due.LatestUs == JobState.HeldUs;
+    /// <summary>Whether it waits for its run. Such a job is also delayed, without a time.</summary>
+    public bool IsHeld { get; set; }
+
+    /// <summary>Whether it was started after a run that is still kept. A copy has the value of <see cref="First"/>.</summary>
+    public bool IsFollowUp { get; set; }
+
+    /// <summary>Whether it is a follow-up that has no counts, or whose run has run a job again since it got them.</summary>
+    public bool MustWait { get; set; }
 
     public int LeaseCount { get; set; }
 
     /// <summary>The time in its message. A scan before that time delays the job, unless it was retried by hand or is a copy.</summary>
-    public long? HeaderDueUs =>
-        Original is null && MessageHeader.ToTexts(Message.Headers ?? []).TryGetValue(QueueJob.DueHeader, out string? due)
-        ? long.Parse(due, CultureInfo.InvariantCulture)
-        : null;
+    public long? HeaderDueUs { get; init; }
 
     /// <summary>When a retrying, postponed or delayed job is due. It is a range, because a backoff has jitter.</summary>
     public (long EarliestUs, long LatestUs) Due { get; set; }

@@ -21,6 +21,8 @@ internal sealed class ModelMember(ModelJob job, string name, ModelMember? parent
 
     public bool IsHeld { get; set; }
 
+    public bool HasDied { get; set; }
+
     public int Depth => parent is null ? 0 : parent.Depth + 1;
 
     public ModelMember Root => parent?.Root ?? this;
@@ -28,7 +30,8 @@ internal sealed class ModelMember(ModelJob job, string name, ModelMember? parent
     /// <summary>Itself and its descendants.</summary>
     public IEnumerable<ModelMember> Run => Children.Values.SelectMany(child => child.Run).Prepend(this);
 
-    public RunCounts Counts => Run.Aggregate(default(RunCounts), (counts, each) => counts.Add(each.Outcome, 1));
+    public RunCounts Counts =>
+        new(Count(RunOutcome.Unfinished), Count(RunOutcome.Done), Count(RunOutcome.Dead), Count(RunOutcome.Cancelled));
 
     /// <summary>The unfinished children that wait for its run, with their unfinished descendants.</summary>
     public long HeldCount => Children.Values.Where(child => child.IsHeld).Sum(child => child.Counts.Unfinished);
@@ -43,4 +46,6 @@ internal sealed class ModelMember(ModelJob job, string name, ModelMember? parent
     }
 
     public void SetPosition(int lane, (int Attempt, int Start, int Next) position) => _lanes[lane] = position;
+
+    private int Count(RunOutcome outcome) => Run.Count(each => each.Outcome == outcome);
 }

@@ -1,6 +1,11 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Configuration;
+using Wiber.Node.Api.Jobs;
+using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background.ClockSync;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
@@ -19,8 +24,12 @@ namespace Wiber.UnitTests.Broker.Jobs.Model;
 /// </summary>
 internal sealed class ModelNode : IClockSource, IDisposable
 {
+    private static readonly JsonSerializerOptions RequestJson =
+        new(JsonSerializerDefaults.Web) { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull };
+
     private readonly DirectoryInfo? _folder;
     private readonly MessageBroker _witness;
+    private readonly EntryBudget _budget;
     private IBrokerStore _store;
     private BrokerDelta? _frozen;
     private int _generation;
@@ -31,6 +40,7 @@ internal sealed class ModelNode : IClockSource, IDisposable
         _folder = usesSqlite ? Directory.CreateTempSubdirectory("wiber-jobs-") : null;
         _store = OpenStore();
         (Broker, _witness) = (OpenBroker(_store), OpenBroker(new MemoryBrokerStore()));
+        _budget = new EntryBudget(Log, bounds);
         var clock = new SynchronizedClock(this, new DriftLimit(50));
         Clocks = new ClockSynchronizer(
             new NodeId("n1"), epoch: 1, clock, new HybridClock(clock.Read, () => default), new ClockOptions(),
@@ -59,11 +69,36 @@ internal sealed class ModelNode : IClockSource, IDisposable
     public ApplyOutcome Publish(string topic, int partition, params TestMessage[] messages) =>
         Apply(Log.AppendBatch(topic, partition, producerId: 0, sequence: 0, messages));
 
-    public ApplyOutcome Publish(string topic, int partition, RunLink link, ulong sequence, TestMessage[] messages)
+    /// <summary>Starts jobs with the code of <c>POST /v1/queues/{queue}/jobs</c>.</summary>
+    /// <param name="partition">Their partition.</param>
+    /// <param name="jobs">The jobs.</param>
+    /// <param name="delayMs">Their delay, or null.</param>
+    /// <param name="parent">Their parent, or null.</param>
+    /// <param name="sequence">Identifies the request, so that it can be repeated; or null.</param>
+    public ApplyOutcome Start(int partition, TestMessage[] jobs, int? delayMs = null, RunLink? parent = null, ulong? sequence = null)
     {
-        LogEntry plain = new TestLog().AppendBatch(
-            topic, partition, producerId: 1, sequence, [.. messages.Select(each => each with { Headers = [.. link.Headers] })]);
-        return Apply(Log.Append(Proposal.Of(EntryKind.Messages, link.AddTo(plain.Body.Span))));
+        TopicConfig config = Broker.FindConfig(ModelWorld.Topic)!;
+        var batch = new RoutedBatch(
+            ModelWorld.Topic, new PartitionRoute(config.Partitions, partition, 0), sequence is { } number ? (1, number) : null,
+            config.MessageBytesMax)
+        {
+            Calendar = () => new CalendarTime(WallUs),
+            DelaysInPlace = Broker.Supports(ClusterFeature.JobRows),
+            Parent = parent is null ? null : new JobParent(Broker, parent),
+        };
+        MessageJsonReader.ReadDocument(
+            JsonSerializer.SerializeToUtf8Bytes(jobs.Select(job => new { job.Payload, job.Id, job.Key, delayMs }), RequestJson), batch);
+        return Apply(Log.Append(batch.Seal(0).Proposal));
+    }
+
+    /// <summary>Removes all messages of a topic, with the entries that the route proposes.</summary>
+    public void Empty(TopicDescription topic)
+    {
+        foreach (TrimPartitions part in Broker.Jobs.Split(new TrimPartitions(
+            [.. topic.Partitions.Select(each => new PartitionBeginning(topic.Number, each.Partition, each.EndOffset))])))
+        {
+            Apply(part);
+        }
     }
 
     /// <summary>Does the next half of a checkpoint, so that entries are also applied while one is being written.</summary>
@@ -120,6 +155,7 @@ internal sealed class ModelNode : IClockSource, IDisposable
 
     private ApplyOutcome Apply(LogEntry entry)
     {
+        _budget.Check(entry);
         _witness.Apply(entry);
         ApplyOutcome outcome = Broker.Apply(entry);
         Assert.Equal(_witness.Applied, Broker.Applied);

@@ -29,6 +29,7 @@ internal sealed partial class ModelQueue
 
         if (job.IsDelayed || (Policy.IsDeclared && job is { State: JobStatus.Dead, Removal: null, EndedUs: not null }))
         {
+            job.First.MustWait |= job.First.IsFollowUp && job.State == JobStatus.Dead;
             RemoveLetter(job);
             Enqueue(job);
             Sign(job, by);
@@ -117,7 +118,7 @@ internal sealed partial class ModelQueue
         (Totals, IsPaused, MaxRunning) = (default, false, 0);
         foreach (ModelJob old in retained)
         {
-            var job = new ModelJob(old.Position, old.Message, old.StartedUs) { Record = old.Record };
+            var job = new ModelJob(old.Position, old.Message, old.StartedUs) { Record = old.Record, HeaderDueUs = old.HeaderDueUs };
             Jobs.Add(job.Position, job);
             if (old.Removal is { } removal)
             {

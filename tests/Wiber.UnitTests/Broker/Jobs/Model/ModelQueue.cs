@@ -54,7 +54,7 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
         }
     }
 
-    public void Start(JobId position, TestMessage message, long? dueUs, bool isDuplicate)
+    public void Start(JobId position, TestMessage message, long? dueUs, bool isDuplicate, bool isNoticed = true)
     {
         ModelJob? known = Jobs.Values.Where(job => message.Id is not null && job.Message.Id == message.Id && job.Original is null)
             .MaxBy(job => job.StartedUs);
@@ -67,8 +67,8 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
             return;
         }
 
-        var job = new ModelJob(position, message, NowUs);
-        if (dueUs is { } us)
+        var job = new ModelJob(position, message, NowUs) { HeaderDueUs = dueUs };
+        if (isNoticed && dueUs is { } us)
         {
             (job.State, job.IsDelayed, job.Due) = (JobStatus.Postponed, true, (us, us));
         }
@@ -88,10 +88,20 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
                 continue;
             }
 
+            if (job.First.MustWait)
+            {
+                Hold(job);
+                continue;
+            }
+
             Assert.True(FindBlocker(job, other => other.Turn is null) is null, $"{job} was read before an earlier job with its key");
             job.Turn = ++_lastTurn;
         }
     }
+
+    /// <summary>Takes a follow-up out of the line of its key until its run has ended. It keeps its attempts.</summary>
+    public static void Hold(ModelJob job) =>
+        (job.State, job.IsDelayed, job.IsHeld, job.Turn, job.Due) = (JobStatus.Postponed, true, true, null, (long.MaxValue, long.MaxValue));
 
     /// <summary>Ends the delays that are due.</summary>
     public void Wake(long nowUs)
@@ -107,6 +117,7 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
     {
         Assert.True(HasFreeSlot(), $"{job} was leased while the queue is paused or at its limit");
         Assert.True(IsDue(job, job.Due.EarliestUs), $"{job} was leased, but is not due");
+        Assert.False(job.First.MustWait, $"{job} was leased with outdated counts of its run");
         Assert.True(FindBlocker(job) is null, $"{job} was leased before {FindBlocker(job)}, which has its key");
         (job.State, job.Worker, job.LeaseCount) = (JobStatus.Running, worker, job.LeaseCount + 1);
         job.AwaitsLetter = (job.HasFailedForGood || job.Attempts >= Policy.Attempts) && !job.MustRun;
@@ -186,12 +197,20 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
             && (other.Turn ?? long.MaxValue, other.StartedUs).CompareTo((job.Turn ?? long.MaxValue, job.StartedUs)) < 0)
         : null;
 
-    /// <summary>Puts a job at the end of its key's line, with all its attempts.</summary>
+    /// <summary>Puts a job at the end of its key's line. Unless it was only delayed, it has all its attempts again.</summary>
     private void Enqueue(ModelJob job)
     {
+        if (!job.IsDelayed)
+        {
+            (job.Attempts, job.MustRun, job.HasFailedForGood, job.IsLetterRejected) = (0, false, false, false);
+        }
+
         Set(job, JobStatus.Waiting);
-        (job.Attempts, job.MustRun, job.HasFailedForGood, job.IsLetterRejected) = (0, false, false, false);
         (job.Turn, job.EndedUs, job.IsSkipped) = (isRead(job.Position) ? ++_lastTurn : null, null, false);
+        if (job is { Turn: not null, First.MustWait: true })
+        {
+            Hold(job);
+        }
     }
 
     private void Return(ModelJob job, JobStatus state, long earliestMs = 0, long latestMs = 0)
@@ -225,8 +244,8 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
     }
 
     private void Set(ModelJob job, JobStatus state) =>
-        (job.State, job.Worker, job.IsStarted, job.AwaitsLetter, job.IsDelayed, job.KeepsRecord) =
-            (state, null, false, false, false, KeepsRecord(state) || (job.KeepsRecord && state == JobStatus.Waiting));
+        (job.State, job.Worker, job.IsStarted, job.AwaitsLetter, job.IsDelayed, job.IsHeld, job.KeepsRecord) =
+            (state, null, false, false, false, false, KeepsRecord(state) || (job.KeepsRecord && state == JobStatus.Waiting));
 
     private void Count(JobStatus state, int change) => Totals = state switch
     {

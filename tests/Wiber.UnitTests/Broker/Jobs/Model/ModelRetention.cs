@@ -25,9 +25,7 @@ internal sealed class ModelRetention(ModelWorld world)
     public void EmptyTopic()
     {
         world.Note("empty the topic");
-        TopicDescription topic = world.Broker.FindTopic(ModelWorld.Topic)!;
-        world.Node.Apply(new TrimPartitions(
-            [.. topic.Partitions.Select(each => new PartitionBeginning(topic.Number, each.Partition, each.EndOffset))]));
+        world.Node.Empty(world.Broker.FindTopic(ModelWorld.Topic)!);
         foreach (ModelJob job in Model.Jobs.Values)
         {
             Model.RemoveMessage(job, Removal.Trimmed);
@@ -87,7 +85,8 @@ internal sealed class ModelRetention(ModelWorld world)
 
     private Timestamp FindExpired(long ageMs) => new(world.Node.WallUs - (ageMs * 1_000));
 
-    private TrimPartitions? PlanTrim() => world.Broker.PlanRetention(FindExpired) is { } trim ? trim with { IsForLimits = true }
+    private TrimPartitions? PlanTrim() =>
+        world.Broker.PlanRetention(FindExpired) is { } trim ? world.Broker.Jobs.Shorten(trim with { IsForLimits = true })
         : world.Broker.PlanFinished(FindExpired, defaultAgeMs: 0) is [_, ..] finished
             ? new TrimPartitions(finished) { KeepsUnfinished = true }
         : null;

@@ -30,13 +30,13 @@ internal sealed class ModelUser(ModelWorld world)
 
         // An undeclared queue without workers does not notice a new partition, so only its scan delays the job.
         bool isNoticed = Model.Policy.IsDeclared || partition < world.Broker.Groups.FindOffsets(ModelWorld.Queue)!.Count;
-        long? dueUs = Model.HasRows && world.Chance(20) ? world.Node.WallUs + world.Pick([1, 4_000_000, 100_000_000]) : null;
-        MessageHeader[] headers = dueUs is null ? [] : [new(QueueJob.DueHeader, $"{dueUs}")];
-        MessageOutcome stored = world.Node.Publish(ModelWorld.Topic, partition, message with { Headers = headers })[0];
+        int? delayMs = Model.HasRows && world.Chance(20) ? world.Pick([1, 4_000, 100_000]) : null;
+        long? dueUs = world.Node.WallUs + (delayMs * 1_000L);
+        MessageOutcome stored = world.Node.Start(partition, [message], delayMs)[0];
         JobId position = world.PositionOf(ModelWorld.Topic, stored);
         world.Note($"{(stored.Duplicate ? "repeat" : "start")} {ModelJob.Describe(position)} "
             + $"{message.Id} {message.Key} {dueUs - world.Node.WallUs}");
-        Model.Start(position, message with { Headers = headers }, isNoticed ? dueUs : null, stored.Duplicate);
+        Model.Start(position, message, dueUs, stored.Duplicate, isNoticed);
     }
 
     public void Cancel()

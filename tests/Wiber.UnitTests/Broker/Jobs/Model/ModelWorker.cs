@@ -60,6 +60,7 @@ internal sealed class ModelWorker(string name, ModelWorld world)
         EnsureMember();
         bool isIdle = Held.Length == 0;
         QueueOutcome outcome;
+        bool hasHeld;
         do
         {
             // Like the leader, it proposes nothing if its outlook shows nothing to do.
@@ -68,8 +69,9 @@ internal sealed class ModelWorker(string name, ModelWorld world)
             outcome = scan is null && outlook.AvailableCount == 0
                 ? new QueueOutcome([], _after)
                 : Send(Poll with { Max = max, Scan = scan });
+            hasHeld = FollowHolds();
         }
-        while (outcome is { Jobs: [], IsScanApplied: true });
+        while (outcome.Jobs.Count == 0 && (outcome.IsScanApplied || hasHeld));
 
         // Before cluster version 8, jobs that cannot run also take room in the working set.
         bool isFull = Model.HasRows
@@ -160,6 +162,19 @@ internal sealed class ModelWorker(string name, ModelWorld world)
     {
         Report(job, JobResultKind.LetterRejected, result => result with { DelayMs = delayMs, Error = "rejected" });
         Model.RejectLetter(job, delayMs);
+    }
+
+    /// <summary>A lease holds the follow-ups with outdated counts that it would have taken. Which those are is its choice.</summary>
+    private bool FollowHolds()
+    {
+        ModelJob[] held =
+        [
+            .. Model.Current.Where(job => job is { First.MustWait: true, IsUnfinished: true, Turn: not null, Worker: null }
+                && world.Broker.Jobs.TryFindJobs(ModelWorld.Queue, jobs => jobs.Find(job.Position), out FoundJob found)
+                && found.State is { IsDeferred: true }),
+        ];
+        Array.ForEach(held, ModelQueue.Hold);
+        return held.Length > 0;
     }
 
     private JobId PublishLetter(ModelJob job)
