@@ -241,6 +241,11 @@ public sealed class UpgradeTests
                 "open: done", "open/good: done", "open/late: postponed", "open/summary: postponed",
             ],
             runs);
+
+        await TestCluster.WaitUntilAsync(
+            async () => (await cluster.GetStatusesAsync()).All(status => status.ClusterVersion >= 9), "the version to be raised");
+        Assert.Equal(
+            ["ended/summary: 3 done (1 died)", "open/summary: 3 done"], await RunSampleData.RerunAsync(cluster.Client));
     }
 
     [Theory]

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
@@ -23,6 +24,11 @@ public static class RunSampleData
         _ = worker.HandleAsync((job, stop) => HandleAsync(client, job, stop));
         await TestCluster.WaitUntilAsync(
             async () => (await client.GetGroupAsync(Name)).Jobs is { Dead: 1, Done: 5, Running: 0 }, "every job to reach its state");
+
+        // From cluster version 9 on, the run stores that a job has been dead and has run again.
+        QueueJob dead = (await client.GetJobsAsync(Name, state: "dead")).Jobs.Single();
+        await client.RetryJobsAsync(Name, [dead.ToRange()]);
+        await TestCluster.WaitUntilAsync(async () => (await client.GetGroupAsync(Name)).Jobs is { Dead: 1 }, "the job to die again");
     }
 
     /// <summary>Describes each run and its jobs.</summary>
@@ -37,6 +43,27 @@ public static class RunSampleData
         }
 
         return [.. lines];
+    }
+
+    /// <summary>Replays all jobs and ends the delay, and describes the counts that each follow-up then receives.</summary>
+    public static async Task<string[]> RerunAsync(WiberClient client)
+    {
+        await client.ResetGroupAsync(Name, new GroupReset { Topic = Name, To = "earliest" });
+        QueueJob late = (await client.GetRunAsync($"{Name}/open")).Jobs.Single(job => job.Id == "open/late");
+        await client.RetryJobsAsync(Name, [late.ToRange()]);
+        var received = new ConcurrentBag<string>();
+        await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(client, Name);
+        _ = worker.HandleAsync((job, _) =>
+        {
+            if (job.Run is { } run)
+            {
+                received.Add($"{job.Id}: {run}");
+            }
+
+            return Task.CompletedTask;
+        });
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(received.Count == 2), "both follow-ups to run");
+        return [.. received.Order(StringComparer.Ordinal)];
     }
 
     private static OutgoingMessage Job(string id) => OutgoingMessage.Text(id) with { Id = id };
