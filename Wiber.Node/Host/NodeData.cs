@@ -49,6 +49,7 @@ internal sealed class NodeData : IDisposable
                 logger.LogWarning("restored the state store from the checkpoint at entry {Index}", Broker.AppliedIndex);
             }
 
+            FlushIfLogIsTrimmed();
             State = Recovery.TakeState(Log, Broker, restoredTo);
             Uncertain = UncertainEnd.Read(disk);
         }
@@ -87,6 +88,25 @@ internal sealed class NodeData : IDisposable
         using (Store)
         {
             Snapshots?.Dispose();
+        }
+    }
+
+    /// <summary>
+    /// A repair can move the start of the log past the last flush. The node then counts as a copy of a state that a power loss would
+    /// take from it, and that its log cannot rebuild.
+    /// </summary>
+    private void FlushIfLogIsTrimmed()
+    {
+        try
+        {
+            if (Log.PreviousIndex > LogIndex.Zero)
+            {
+                Store.Flush();
+            }
+        }
+        catch (BrokerStoreFullException)
+        {
+            // A node must start on a full disk. If it then loses the state, it fetches it from a peer.
         }
     }
 }
