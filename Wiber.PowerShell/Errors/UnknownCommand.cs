@@ -16,8 +16,6 @@ internal sealed partial class UnknownCommand : PSCmdlet
         ("(Set|Update|Edit)-WiberSchedule",
             "To change a schedule, run: Get-WiberSchedule NAME | New-WiberSchedule -Cron CRON -Force"),
         ("(Clear|Purge)-Wiber(Queue|Job)", "To cancel the unfinished jobs of a queue, run: Get-WiberJob QUEUE | Stop-WiberJob"),
-        ("(Clear|Purge)-Wiber(Topic|Message)",
-            "To delete the messages of a topic, run: Get-WiberMessage TOPIC | Remove-WiberMessage"),
         ("(New|Add|Submit|Send|Invoke)-WiberJob", "To start a job, run: Start-WiberJob QUEUE PAYLOAD"),
         ("(Retry|Resume|Redo)-WiberJob", "To retry dead jobs, run: Get-WiberJob QUEUE -State Dead | Restart-WiberJob"),
         ("Suspend-WiberJob", "To pause all jobs of a queue, run: Suspend-WiberQueue QUEUE"),

@@ -232,7 +232,7 @@ public abstract class JobCommand : ClusterCommand
     [NotBlank]
     public int Partition { get; set; }
 
-    /// <summary>Specifies the offset of the job.</summary>
+    /// <summary>Specifies the offset of the job. -Topic requires it. Default: none.</summary>
     [Parameter(ParameterSetName = ByPosition, ValueFromPipelineByPropertyName = true)]
     [ValidateRange(0, long.MaxValue)]
     [NotBlank]

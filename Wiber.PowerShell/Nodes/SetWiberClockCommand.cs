@@ -1,6 +1,7 @@
 using System.Management.Automation;
 using Wiber.Client.Api;
 using Wiber.Client.Lifecycle;
+using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Parameters;
 
@@ -29,12 +30,14 @@ public sealed class SetWiberClockCommand : NodeCommand
     [Parameter(Mandatory = true, ParameterSetName = nameof(Ahead))]
     [DurationTransformation]
     [ValidateDuration(1, 3_600_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
     public object Ahead { get; set; } = TimeSpan.Zero;
 
     /// <summary>Specifies the time by which to set the clock back, in seconds or as a duration such as 10m. The maximum is 1 hour.</summary>
     [Parameter(Mandatory = true, ParameterSetName = nameof(Behind))]
     [DurationTransformation]
     [ValidateDuration(1, 3_600_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
     public object Behind { get; set; } = TimeSpan.Zero;
 
     internal override string ActionName => $"Skew the clock ({ClockSkew.Describe((long)Skew.TotalMilliseconds)})";
