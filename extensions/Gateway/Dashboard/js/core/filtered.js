@@ -28,11 +28,12 @@ export function filteredTable({ placeholder, hint, draw, ...options }) {
     },
 
     /**
-     * Whether a column of the item shows what the field says.
+     * Whether the item's key or its row contains the field's text.
      * @param {any} item
      */
     matches(item) {
-      return options.columns.some(({ value, text = value }) => String(text(item) ?? '').toLowerCase().includes(this.text));
+      const cells = options.columns.map(({ value, text = value }) => text(item));
+      return [options.keyOf(item), ...cells].join(' ').toLowerCase().includes(this.text);
     },
 
     /**
