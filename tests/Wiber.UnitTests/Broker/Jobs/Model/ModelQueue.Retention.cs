@@ -71,7 +71,7 @@ internal sealed partial class ModelQueue
     public void FreeLetter(ModelJob job)
     {
         Assert.True(
-            Policy.IsDeclared && job.State == JobStatus.Cancelled && HasExpired(job.EndedUs ?? job.StartedUs),
+            Policy.IsDeclared && job.State == JobStatus.Cancelled && HasExpired(job.EndedUs ?? job.DiscardedUs ?? job.StartedUs),
             $"retention removed the letter of {job} early");
         DeleteLetter(job);
     }
@@ -100,8 +100,8 @@ internal sealed partial class ModelQueue
         {
             Assert.False(
                 (job.Removal is null || (job.Letter is not null && !WasUndeclared))
-                    && !(job.EndedUs >= heldFromUs)
-                    && HasExpired(Math.Max(job.StartedUs, job.EndedUs ?? 0) + RetentionSlackUs),
+                    && !((job.EndedUs ?? job.DiscardedUs) >= heldFromUs)
+                    && HasExpired(Math.Max(job.StartedUs, job.EndedUs ?? job.DiscardedUs ?? 0) + RetentionSlackUs),
                 $"retention keeps the message or the letter of {job}");
             Assert.False(
                 job.Record is { } record && HasExpired(record.StoredUs + RetentionSlackUs),

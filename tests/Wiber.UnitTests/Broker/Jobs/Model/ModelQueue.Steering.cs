@@ -14,6 +14,7 @@ internal sealed partial class ModelQueue
         }
         else if (job is { Worker: null, IsOpen: true })
         {
+            job.DiscardedUs = job.State == JobStatus.Dead ? NowUs : null;
             End(job, JobStatus.Cancelled);
             Sign(job, by);
         }
