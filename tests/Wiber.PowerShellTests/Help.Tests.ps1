@@ -58,6 +58,10 @@ BeforeAll {
         @{ Total = 1 } | Send-WiberMessage orders -Headers @{ source = 'web' } -Sender ana
         'scratch', 'log-a', 'test-a' | New-WiberTopic -ErrorAction Ignore | Out-Null
         Send-WiberMessage chat 'a lie' -Sender mallory
+        if ($Code -match '^Get-WiberQueue') {
+            $null = New-WiberQueue listed
+        }
+
         if ($Code -match '(shop|local)/') {
             Remove-Item shop, local -Recurse -Force -ErrorAction Ignore
             if ($Name -ne 'New-WiberCluster') {
