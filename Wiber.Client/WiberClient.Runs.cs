@@ -9,6 +9,7 @@ namespace Wiber.Client;
 public sealed partial class WiberClient
 {
     private const int ChildBytesPerRequest = 512 * 1024;
+    private const int EarlierJobsPerPage = 100;
 
     /// <summary>
     /// Starts any number of jobs in the run of a parent. A child's ID gets the parent's ID and a slash as a prefix, and a child
@@ -24,8 +25,11 @@ public sealed partial class WiberClient
     /// <see cref="WiberErrorCodes.RunConflict"/>, and the other children are started.
     /// </exception>
     public Task<IReadOnlyList<JobHandle>> StartChildrenAsync(
-        string queue, string parent, IEnumerable<OutgoingMessage> jobs, CancellationToken cancellationToken = default) =>
-        StartInRunAsync(queue, new(parent, WaitsForRun: false), jobs, cancellationToken);
+        string queue, string parent, IEnumerable<OutgoingMessage> jobs, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(jobs);
+        return StartInRunAsync(queue, new(parent, WaitsForRun: false), jobs.Select(job => new ChildJob(job)), cancellationToken);
+    }
 
     /// <summary>
     /// Starts a child that waits until no other job of the parent's run is unfinished, whatever their outcomes. Its handler
@@ -40,7 +44,7 @@ public sealed partial class WiberClient
     /// </exception>
     public async Task<JobHandle> StartJobAfterAsync(
         string queue, string parent, OutgoingMessage job, CancellationToken cancellationToken = default) =>
-        (await StartInRunAsync(queue, new(parent, WaitsForRun: true), [job], cancellationToken).ConfigureAwait(false))[0];
+        (await StartInRunAsync(queue, new(parent, WaitsForRun: true), [new(job)], cancellationToken).ConfigureAwait(false))[0];
 
     /// <summary>
     /// Gets a run's summary, and a page of its jobs in all queues: dead, cancelled, unfinished, and then done ones.
@@ -73,13 +77,35 @@ public sealed partial class WiberClient
         }
     }
 
-    private static IEnumerable<List<OutgoingMessage>> SplitIntoRequests(IEnumerable<OutgoingMessage> jobs)
+    internal async Task<IReadOnlyList<JobHandle>> StartInRunAsync(
+        string queue, ParentJob parent, IEnumerable<ChildJob> jobs, CancellationToken cancellationToken)
     {
-        (List<OutgoingMessage> request, long bytes) = ([], 0);
-        foreach (OutgoingMessage job in jobs)
+        ArgumentException.ThrowIfNullOrEmpty(parent.Name, nameof(parent));
+        QueueDescription declared = await GetQueueAsync(queue, cancellationToken).ConfigureAwait(false);
+        var handles = new List<JobHandle>();
+        var dropped = new DroppedDuplicates();
+        foreach (List<ChildJob> request in SplitIntoRequests(jobs))
+        {
+            PublishAnswer[] results =
+                [.. await PublishJobsAsync(declared, parent, request.ConvertAll(job => job.Message), cancellationToken)
+                    .ConfigureAwait(false)];
+            await AcceptEarlierJobsAsync(request, results, cancellationToken).ConfigureAwait(false);
+            dropped.Add(results);
+            handles.AddRange(results.Select(result => new JobHandle(this, queue, result)));
+        }
+
+        return dropped.ChildProblem is { } problem
+            ? throw new WiberApiException(WiberErrorCodes.RunConflict, 409, problem)
+            : handles;
+    }
+
+    private static IEnumerable<List<ChildJob>> SplitIntoRequests(IEnumerable<ChildJob> jobs)
+    {
+        (List<ChildJob> request, long bytes) = ([], 0);
+        foreach (ChildJob job in jobs)
         {
             request.Add(job);
-            bytes += job.Payload.Length;
+            bytes += job.Message.Payload.Length;
             if (request.Count == JobsPerRequest || bytes >= ChildBytesPerRequest)
             {
                 yield return request;
@@ -93,24 +119,51 @@ public sealed partial class WiberClient
         }
     }
 
-    private async Task<IReadOnlyList<JobHandle>> StartInRunAsync(
-        string queue, ParentJob parent, IEnumerable<OutgoingMessage> jobs, CancellationToken cancellationToken)
+    /// <summary>
+    /// Clears <see cref="PublishAnswer.PayloadDiffers"/> where a child accepts the job of an earlier attempt as its own.
+    /// </summary>
+    private async Task AcceptEarlierJobsAsync(
+        List<ChildJob> children, PublishAnswer[] results, CancellationToken cancellationToken)
     {
-        ArgumentException.ThrowIfNullOrEmpty(parent.Name, nameof(parent));
-        ArgumentNullException.ThrowIfNull(jobs);
-        QueueDescription declared = await GetQueueAsync(queue, cancellationToken).ConfigureAwait(false);
-        var handles = new List<JobHandle>();
-        var dropped = new DroppedDuplicates();
-        foreach (List<OutgoingMessage> request in SplitIntoRequests(jobs))
+        var earlier = new Dictionary<(int, long?), Message>();
+        foreach (int i in Enumerable.Range(0, results.Length)
+            .Where(i => results[i].PayloadDiffers && children[i].Accepts is not null)
+            .OrderBy(i => results[i].Offset).ToArray())
         {
-            IReadOnlyList<PublishAnswer> results =
-                await PublishJobsAsync(declared, parent, request, cancellationToken).ConfigureAwait(false);
-            dropped.Add(results);
-            handles.AddRange(results.Select(result => new JobHandle(this, queue, result)));
-        }
+            PublishAnswer result = results[i];
+            try
+            {
+                if (!earlier.ContainsKey((result.Partition, result.Offset)))
+                {
+                    FetchAnswer page = await FetchPageAsync(
+                        result.Topic,
+                        new(FetchStart.At(result.Offset!.Value), Limit: Math.Min(results.Length, EarlierJobsPerPage)),
+                        result.Partition,
+                        consistency: ReadConsistency.Linearizable,
+                        cancellationToken: cancellationToken).ConfigureAwait(false);
+                    foreach (Message job in page.Messages)
+                    {
+                        earlier[(job.Partition, job.Offset)] = job;
+                    }
+                }
+            }
+            catch (WiberApiException error) when (!error.IsTransient)
+            {
+                // Without the right to read, or after retention, the conflict stands.
+                return;
+            }
 
-        return dropped.ChildProblem is { } problem
-            ? throw new WiberApiException(WiberErrorCodes.RunConflict, 409, problem)
-            : handles;
+            if (earlier.TryGetValue((result.Partition, result.Offset), out Message? stored) && children[i].Accepts!(stored))
+            {
+                results[i] = result with { PayloadDiffers = false };
+            }
+        }
     }
 }
+
+/// <summary>A job to start in a run.</summary>
+/// <param name="Message">The job.</param>
+/// <param name="Accepts">
+/// Whether a stored job with the same identity and another payload is the same job; or null if none is.
+/// </param>
+internal readonly record struct ChildJob(OutgoingMessage Message, Func<Message, bool>? Accepts = null);

@@ -66,10 +66,13 @@ public sealed class Schedule
 
     /// <summary>Reads the text of <see cref="Message"/>, which lacks only the position of a stored message.</summary>
     /// <exception cref="JsonException">The text is not such a message.</exception>
-    internal static OutgoingMessage ParseMessage(string json) =>
+    internal static OutgoingMessage ParseMessage(string json) => OutgoingMessage.Copy(ReadMessage(json));
+
+    /// <inheritdoc cref="ParseMessage"/>
+    internal static Message ReadMessage(string json) =>
         JsonSerializer.Deserialize("{\"topic\":\"\",\"partition\":0,\"offset\":0," + json.TrimStart('{'), WiberJsonContext.Default.Message)
             is { Payload.ValueKind: not JsonValueKind.Undefined } message
-            ? OutgoingMessage.Copy(message)
+            ? message
             : throw new JsonException();
 
     private JsonElement? Find(string name) => Json.TryGetProperty(name, out JsonElement value) ? value : null;
@@ -115,13 +118,16 @@ public sealed class ScheduleOptions
     public MissedRuns Missed { get; init; }
 
     /// <summary>Gets a value indicating whether occurrences are skipped while an earlier run is unfinished.</summary>
-    public bool SkipIfUnfinished { get; init; }
+    public bool SkipIfUnfinished { get => OwnSkipIfUnfinished ?? false; init => OwnSkipIfUnfinished = value; }
 
     /// <summary>Gets a value indicating whether the schedule starts paused.</summary>
     public bool Paused { get; init; }
 
     /// <summary>Gets a value indicating whether to replace a schedule that has the same name and other settings.</summary>
     public bool Replace { get; init; }
+
+    /// <summary>Null unless the caller has set the property, because a queue's schedule has another default.</summary>
+    internal bool? OwnSkipIfUnfinished { get; private init; }
 }
 
 /// <summary>Specifies what a <see cref="Schedule"/> publishes if it is more than a minute late.</summary>

@@ -6,7 +6,8 @@ using Wiber.Client.Diagnostics;
 namespace Wiber.Client.Hosting;
 
 /// <summary>Reports the cluster's problems, and whether the service's consumers are in their groups and not stalled.</summary>
-internal sealed class ClusterHealthCheck(WiberClient client, ConsumerStates consumers, Declarations declarations) : IHealthCheck
+internal sealed class ClusterHealthCheck(
+    WiberClient client, ConsumerStates consumers, Declarations declarations, ScheduleWatch schedules) : IHealthCheck
 {
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
@@ -25,7 +26,7 @@ internal sealed class ClusterHealthCheck(WiberClient client, ConsumerStates cons
         }
 
         List<string> warnings = [.. problems.Where(problem => Degrades(problem, check)).Select(problem => problem.ToString())];
-        warnings.InsertRange(0, declarations.FindRejected());
+        warnings.InsertRange(0, [.. declarations.FindRejected(), .. schedules.Problems]);
         if (consumers.FindAway() is { Length: > 0 } away)
         {
             warnings.Insert(0, $"consumers that have not joined their group: {string.Join(", ", away)}");

@@ -14,7 +14,14 @@ internal sealed class Declarations
 
     public Dictionary<string, QueueDeclaration> Queues { get; } = new(StringComparer.Ordinal);
 
-    public Dictionary<string, ScheduleDeclaration> Schedules { get; } = new(StringComparer.Ordinal);
+    /// <summary>Null for a schedule to remove.</summary>
+    public Dictionary<string, ScheduleDeclaration?> Schedules { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Completes when the cluster has applied or rejected every declaration.</summary>
+    public TaskCompletionSource Decided { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public Task WaitAsync(CancellationToken cancellationToken) =>
+        Queues.Count + Schedules.Count == 0 ? Task.CompletedTask : Decided.Task.WaitAsync(cancellationToken);
 
     /// <summary>Describes each declaration that the cluster has rejected so far.</summary>
     public string[] FindRejected() => [.. _rejections.Values.Order(StringComparer.Ordinal)];
@@ -55,19 +62,38 @@ internal sealed class DeclarationService(
 
     private readonly ConcurrentDictionary<string, string?> _storedAtRejection = new(StringComparer.Ordinal);
     private readonly ILogger _logger = loggers.CreateLogger($"{typeof(DeclarationService).Namespace}.Declarations");
+    private Dictionary<string, OutgoingMessage> _jobs = [];
 
-    /// <summary>A payload without JSON metadata fails the start of the host, because this method is not async.</summary>
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.WhenAll(
-    [
-        .. from each in declarations.Queues
-           let policy = each.Value.Policy
-           select ApplyAsync(
-               $"queue {each.Key}", () => DeclareAsync(each.Key, policy, stoppingToken), each.Value.Decided, stoppingToken),
-        .. from each in declarations.Schedules
-           let job = each.Value.Write(client)
-           select ApplyAsync(
-               $"schedule {each.Key}", () => DeclareAsync(each.Key, each.Value, job, stoppingToken), null, stoppingToken),
-    ]);
+    /// <summary>
+    /// A payload without JSON metadata must fail the start. In the background, it would stop the host with exit code 0.
+    /// </summary>
+    public override Task StartAsync(CancellationToken cancellationToken)
+    {
+        _jobs = declarations.Schedules.Where(each => each.Value is not null)
+            .ToDictionary(each => each.Key, each => each.Value!.Write(client));
+        return base.StartAsync(cancellationToken);
+    }
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        (string Subject, Func<Task> Declare, TaskCompletionSource Decided)[] all =
+        [
+            .. declarations.Queues.Select(each => (
+                $"queue {each.Key}",
+                new Func<Task>(() => DeclareAsync(each.Key, each.Value.Policy, stoppingToken)),
+                each.Value.Decided)),
+            .. declarations.Schedules.Select(each => (
+                $"schedule {each.Key}",
+                new Func<Task>(() => each.Value is { } schedule
+                    ? DeclareAsync(each.Key, schedule, _jobs[each.Key], stoppingToken)
+                    : RemoveAsync(each.Key, stoppingToken)),
+                new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously))),
+        ];
+        var applying = Task.WhenAll(all.Select(each => ApplyAsync(each.Subject, each.Declare, each.Decided, stoppingToken)));
+        await Task.WhenAny(applying, Task.WhenAll(all.Select(each => each.Decided.Task))).ConfigureAwait(false);
+        declarations.Decided.TrySetResult();
+        await applying.ConfigureAwait(false);
+    }
 
     private static string Describe(QueuePolicy policy) => JsonSerializer.Serialize(policy, WiberJsonContext.Default.QueuePolicy);
 
@@ -76,7 +102,7 @@ internal sealed class DeclarationService(
         $"\"{schedule.Cron}\" in {schedule.TimeZone} for {schedule.Topic}, Missed = {schedule.Missed}, "
         + $"SkipIfUnfinished = {schedule.SkipIfUnfinished}";
 
-    private async Task ApplyAsync(string subject, Func<Task> declare, TaskCompletionSource? decided, CancellationToken stopping)
+    private async Task ApplyAsync(string subject, Func<Task> declare, TaskCompletionSource decided, CancellationToken stopping)
     {
         while (!stopping.IsCancellationRequested)
         {
@@ -85,7 +111,7 @@ internal sealed class DeclarationService(
             {
                 await declare().ConfigureAwait(false);
                 declarations.SetRejection(subject, reason: null);
-                decided?.TrySetResult();
+                decided.TrySetResult();
                 return;
             }
             catch (WiberApiException error) when (!error.IsTransient)
@@ -93,7 +119,7 @@ internal sealed class DeclarationService(
                 // A right, a quota or an upgrade can be added while the application runs.
                 declarations.SetRejection(subject, error.Detail);
                 _logger.LogError("Cannot declare {Subject}, retrying: {Reason}", subject, error.LocalMessage);
-                decided?.TrySetResult();
+                decided.TrySetResult();
                 backoff = RejectionBackoff;
             }
             catch (Exception error) when (error is WiberApiException || stopping.IsCancellationRequested)
@@ -132,13 +158,12 @@ internal sealed class DeclarationService(
         await (declarations.Queues.GetValueOrDefault(schedule.Queue)?.Decided.Task ?? Task.CompletedTask).WaitAsync(stopping)
             .ConfigureAwait(false);
         string topic = (await client.GetQueueAsync(schedule.Queue, stopping).ConfigureAwait(false)).Topic;
-        Schedule? before =
-            (await client.GetSchedulesAsync(stopping).ConfigureAwait(false)).FirstOrDefault(each => each.Name == name);
+        Schedule? before = await FindScheduleAsync(name, stopping).ConfigureAwait(false);
         var options = new ScheduleOptions
         {
             TimeZone = schedule.Options.TimeZone,
             Missed = schedule.Options.Missed,
-            SkipIfUnfinished = schedule.Options.SkipIfUnfinished,
+            SkipIfUnfinished = schedule.Options.OwnSkipIfUnfinished ?? true,
 
             // A deploy neither pauses nor resumes an existing schedule.
             Paused = schedule.Options.Paused && before is null,
@@ -154,6 +179,30 @@ internal sealed class DeclarationService(
             Log(subject, stored, Describe(after) + payload, after.Warning);
         }).ConfigureAwait(false);
     }
+
+    private async Task RemoveAsync(string name, CancellationToken stopping)
+    {
+        if (await FindScheduleAsync(name, stopping).ConfigureAwait(false) is not { } before)
+        {
+            return;
+        }
+
+        await ReplaceAsync($"schedule {name}", Describe(before), async () =>
+        {
+            try
+            {
+                await client.RemoveScheduleAsync(name, stopping).ConfigureAwait(false);
+                _logger.LogInformation("Removed schedule {Name}: {Settings}", name, Describe(before));
+            }
+            catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownSchedule)
+            {
+                // Another instance has removed it.
+            }
+        }).ConfigureAwait(false);
+    }
+
+    private async Task<Schedule?> FindScheduleAsync(string name, CancellationToken stopping) =>
+        (await client.GetSchedulesAsync(stopping).ConfigureAwait(false)).FirstOrDefault(each => each.Name == name);
 
     /// <summary>A change after a rejection can be that of a newer instance, which a retry must not undo.</summary>
     private async Task ReplaceAsync(string subject, string? stored, Func<Task> replace)

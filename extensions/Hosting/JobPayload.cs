@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
@@ -9,17 +10,6 @@ namespace Wiber.Client.Hosting;
 /// <summary>Serializes jobs and their results, with the types that a worker or PowerShell needs to read them.</summary>
 internal static class JobPayload
 {
-    /// <summary>The header that selects a job's handler.</summary>
-    public const string TypeHeader = "wiber-job-type";
-
-    /// <summary>The name has no namespace, so that a type can move, and another service can have its own copy.</summary>
-    public static string NameOf(Type type) => (Nullable.GetUnderlyingType(type) ?? type) switch
-    {
-        { IsGenericType: true } generic =>
-            $"{generic.Name.Split('`')[0]}<{string.Join(',', generic.GenericTypeArguments.Select(NameOf))}>",
-        var plain => plain.Name,
-    };
-
     public static Type ItemOf(Type collection) =>
         collection.GetElementType() ?? collection.GenericTypeArguments.LastOrDefault() ?? typeof(object);
 
@@ -38,7 +28,7 @@ internal static class JobPayload
         // A type such as JsonElement does not tell which job it holds.
         if (actual.Kind != JsonTypeInfoKind.None || actual.Type == typeof(string))
         {
-            message = message.WithHeaders(new MessageHeader(TypeHeader, NameOf(actual.Type)));
+            message = JobType.Of(actual.Type).AddTo(message);
         }
 
         string? types = FindTypes(message.Payload, actual);
@@ -49,6 +39,35 @@ internal static class JobPayload
         }
 
         return types is null ? message : message.WithHeaders(new MessageHeader(PayloadTypes.Header, types));
+    }
+
+    /// <summary>
+    /// Whether a stored job has the same type and values, apart from the properties that the type has gained or lost.
+    /// </summary>
+    public static bool IsEarlierVersion<T>(Message earlier, T? job, JsonTypeInfo<T> declared)
+    {
+        JsonTypeInfo json = FindActualType(job, declared) ?? declared;
+        if (JobType.Read(earlier) is not { } type || !JobType.Of(json.Type).Includes(type))
+        {
+            return false;
+        }
+
+        try
+        {
+            // The round trip drops the removed properties, and adds the new ones.
+            byte[] payload = earlier.GetBytes();
+            using var stored = JsonDocument.Parse(payload, new() { MaxDepth = json.Options.MaxDepth });
+            JsonElement converted = JsonSerializer.SerializeToElement(JsonSerializer.Deserialize(payload, json), json);
+
+            // A payload that shares no property with the type proves nothing.
+            bool isRelated = converted.ValueKind != JsonValueKind.Object || !stored.RootElement.EnumerateObject().Any()
+                || converted.EnumerateObject().Any(each => stored.RootElement.TryGetProperty(each.Name, out _));
+            return isRelated && HaveSameValues(stored.RootElement, converted, JsonSerializer.SerializeToElement(job, json));
+        }
+        catch (Exception error) when (error is JsonException or ArgumentException or NotSupportedException or InvalidOperationException)
+        {
+            return false;
+        }
     }
 
     /// <summary>Stores a handler's result, with its acknowledgement if the queue keeps output anyway.</summary>
@@ -101,6 +120,35 @@ internal static class JobPayload
             ? actual
             : null;
 
+    /// <summary>Compares the converted payload with the current one, but only where the stored one has a value.</summary>
+    private static bool HaveSameValues(JsonElement stored, JsonElement converted, JsonElement current) =>
+        (stored.ValueKind, converted.ValueKind, current.ValueKind) switch
+        {
+            (JsonValueKind.Object, JsonValueKind.Object, JsonValueKind.Object) =>
+                current.EnumerateObject().All(each => converted.TryGetProperty(each.Name, out _))
+                && converted.EnumerateObject().All(each => !stored.TryGetProperty(each.Name, out JsonElement earlier)
+                    || (current.TryGetProperty(each.Name, out JsonElement now) && HaveSameValues(earlier, each.Value, now))),
+            (JsonValueKind.Array, JsonValueKind.Array, JsonValueKind.Array) =>
+                stored.GetArrayLength() == current.GetArrayLength() && converted.GetArrayLength() == current.GetArrayLength()
+                && stored.EnumerateArray().Zip(converted.EnumerateArray(), current.EnumerateArray())
+                    .All(items => HaveSameValues(items.First, items.Second, items.Third)),
+            _ => stored.GetRawText() == current.GetRawText(),
+        };
+
+    /// <summary>
+    /// A converter can write a date or time in a format that a reader would misread, such as with the day first.
+    /// </summary>
+    private static bool HasStandardFormat(JsonElement value, Type type)
+    {
+        CultureInfo culture = CultureInfo.InvariantCulture;
+        return type == typeof(DateTime) || type == typeof(DateTimeOffset)
+            ? value.TryGetDateTime(out _) || value.TryGetDateTimeOffset(out _)
+            : type == typeof(DateOnly) ? DateOnly.TryParseExact(value.GetString(), "O", culture, DateTimeStyles.None, out _)
+            : (type != typeof(TimeSpan) && type != typeof(TimeOnly))
+                || (value.GetString()!.Count(c => c == ':') == 2
+                    && TimeSpan.TryParseExact(value.GetString(), "c", culture, out _));
+    }
+
     private static string? FindTypes(ReadOnlyMemory<byte> payload, JsonTypeInfo json)
     {
         using var document = JsonDocument.Parse(payload, new() { MaxDepth = json.Options.MaxDepth });
@@ -112,7 +160,7 @@ internal static class JobPayload
         type = Nullable.GetUnderlyingType(type) ?? type;
         if (value.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array))
         {
-            return value.ValueKind == JsonValueKind.String ? PayloadTypes.OfString(type) : null;
+            return value.ValueKind == JsonValueKind.String && HasStandardFormat(value, type) ? PayloadTypes.OfString(type) : null;
         }
 
         Type item = ItemOf(type);

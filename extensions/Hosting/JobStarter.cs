@@ -2,13 +2,14 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 
 namespace Wiber.Client.Hosting;
 
 /// <summary>
-/// Starts jobs in declared queues, and reads their results. <see cref="WiberHostExtensions.AddWiber"/> registers it.
+/// The <see cref="IJobStarter"/> of a cluster. <see cref="WiberHostExtensions.AddWiber"/> registers it as both types.
 /// </summary>
-public sealed class JobStarter
+public sealed class JobStarter : IJobStarter
 {
     private static readonly TimeSpan DeclarationTimeout = TimeSpan.FromSeconds(10);
 
@@ -19,15 +20,7 @@ public sealed class JobStarter
     internal JobStarter(WiberClient client, TopicTypes types, Declarations declarations) =>
         (_client, _types, _declarations) = (client, types, declarations);
 
-    /// <summary>Starts a job, and returns a handle to wait for, read or cancel it.</summary>
-    /// <typeparam name="T">The job type.</typeparam>
-    /// <param name="queue">The queue name.</param>
-    /// <param name="job">The payload.</param>
-    /// <param name="key">The key, or null. Jobs with the same key run one at a time, in order.</param>
-    /// <param name="id">The deduplication ID, or null.</param>
-    /// <param name="delay">How long the job waits before it can run, or null.</param>
-    /// <param name="cancellationToken">The token to cancel the operation. The job might still be stored.</param>
-    /// <exception cref="WiberApiException">No such queue is declared, or the job was rejected or not acknowledged in time.</exception>
+    /// <inheritdoc/>
     public Task<JobHandle> StartAsync<T>(
         string queue,
         T job,
@@ -36,24 +29,44 @@ public sealed class JobStarter
         TimeSpan? delay = null,
         CancellationToken cancellationToken = default)
     {
-        OutgoingMessage message = Write(new TopicMessage<T>(job) { Key = key, Id = id, Delay = delay });
+        OutgoingMessage message =
+            JobPayload.Write(new TopicMessage<T>(job) { Key = key, Id = id, Delay = delay }, _types.JsonOf<T>(), _client.Report);
         return CallAsync(queue, () => _client.StartJobAsync(queue, message, cancellationToken), cancellationToken);
     }
 
-    /// <summary>Gets the state of a job, and its result if it is done. It does not wait for the job.</summary>
-    /// <typeparam name="TResult">The result type of <see cref="WiberConsumerExtensions.AddWiberWorkerWithResult"/>.</typeparam>
-    /// <param name="queue">The queue name.</param>
-    /// <param name="id">The job's ID: the one that it was started with, or that of <see cref="JobHandle.Published"/>.</param>
-    /// <param name="cancellationToken">The token to cancel the operation.</param>
-    /// <returns>The state and result, or null if the queue has no job with this ID.</returns>
-    /// <exception cref="InvalidOperationException">The job is done, but has no stored result.</exception>
-    /// <exception cref="JsonException">The result is not of this type.</exception>
-    /// <exception cref="WiberApiException">No such queue is declared, or a request was rejected or timed out.</exception>
-    public async Task<JobResult<TResult>?> GetResultAsync<TResult>(
-        string queue, string id, CancellationToken cancellationToken = default)
+    /// <inheritdoc/>
+    public Task<IReadOnlyList<JobHandle>> StartChildrenAsync<T>(
+        string queue,
+        string parent,
+        IEnumerable<T> jobs,
+        Func<T, string?>? key = null,
+        Func<T, string?>? id = null,
+        CancellationToken cancellationToken = default) => StartInRunAsync(
+            queue,
+            new ParentJob(parent, WaitsForRun: false),
+            jobs.Select(job => new TopicMessage<T>(job) { Key = key?.Invoke(job), Id = id?.Invoke(job) }),
+            cancellationToken);
+
+#pragma warning disable RS0026 // The overload without an ID is released.
+    /// <summary>Starts a follow-up without an ID.</summary>
+    /// <exception cref="WiberApiException">
+    /// The request was rejected or timed out, or an earlier attempt had another payload.
+    /// </exception>
+    public Task<JobHandle> StartAfterAsync<T>(
+        string queue, string parent, T job, CancellationToken cancellationToken = default) =>
+        StartAfterAsync(queue, parent, job, id: null, cancellationToken);
+
+    /// <inheritdoc/>
+    public async Task<JobHandle> StartAfterAsync<T>(
+        string queue, string parent, T job, string? id, CancellationToken cancellationToken = default) =>
+        (await StartInRunAsync<T>(queue, new ParentJob(parent, WaitsForRun: true), [new(job) { Id = id }], cancellationToken)
+            .ConfigureAwait(false))[0];
+#pragma warning restore RS0026
+
+    /// <inheritdoc/>
+    public async Task<QueueJob?> GetJobAsync(string queue, string id, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(id);
-        JsonTypeInfo<TResult> json = _types.JsonOf<TResult>();
         JobPage? page = null;
         do
         {
@@ -64,9 +77,18 @@ public sealed class JobStarter
         }
         while (page is { Jobs.Count: 0, Next: not null });
 
-        if (page.Jobs is not [{ Status: JobStatus.Done } job])
+        return page.Jobs is [var job] ? job : null;
+    }
+
+    /// <inheritdoc/>
+    public async Task<JobResult<TResult>?> GetResultAsync<TResult>(
+        string queue, string id, CancellationToken cancellationToken = default)
+    {
+        JsonTypeInfo<TResult> json = _types.JsonOf<TResult>();
+        QueueJob? job = await GetJobAsync(queue, id, cancellationToken).ConfigureAwait(false);
+        if (job?.Status != JobStatus.Done)
         {
-            return page.Jobs is [var other] ? new(other.State, default, other.LastError) : null;
+            return job is null ? null : new(job.State, default, job.LastError);
         }
 
         JobOutput? output = await _client.GetJobOutputAsync(job, cancellationToken).ConfigureAwait(false);
@@ -75,54 +97,75 @@ public sealed class JobStarter
             : throw new InvalidOperationException(
                 $"job \"{id}\" of queue {queue} is done, but has no result: " + (output?.Truncated == true
                 ? "it exceeded the quota of stored bytes"
-                : "register its handler with AddWiberWorkerWithResult, or read its output with WiberClient.GetJobOutputAsync"));
+                : "register its handler with AddWiberWorkerWithResult, or read only its state with GetJobAsync"));
     }
 
-    /// <summary>Starts any number of jobs in the run of a parent, like <see cref="WiberClient.StartChildrenAsync"/>.</summary>
-    /// <typeparam name="T">The job type.</typeparam>
-    /// <param name="queue">The queue of the children.</param>
-    /// <param name="parent">
-    /// The parent as <c>QUEUE/ID</c>, or the <see cref="Message.JobName"/> of a handler's message.
-    /// </param>
-    /// <param name="jobs">The payloads.</param>
-    /// <param name="key">Returns the key of a child, or null for no keys.</param>
-    /// <param name="id">Returns the ID of a child among its siblings, or null to identify the children by position.</param>
-    /// <param name="cancellationToken">The token to cancel the operation. Some jobs might still be stored.</param>
-    /// <exception cref="WiberApiException">A request was rejected or timed out, or an ID belongs to another payload.</exception>
-    public Task<IReadOnlyList<JobHandle>> StartChildrenAsync<T>(
+    /// <inheritdoc/>
+    public Task<int> CancelAsync(string queue, string id, bool wholeRun = false, CancellationToken cancellationToken = default) =>
+        ChangeAsync(
+            queue,
+            id,
+            wholeRun ? run => run.ListToCancelAsync(cancellationToken) : null,
+            job => job.CanCancel && job.Status != JobStatus.Cancelling,
+            (control, jobs) => control.CancelAsync([.. jobs.Select(job => job.ToRange())], cancellationToken),
+            cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<int> RetryAsync(string queue, string id, bool wholeRun = false, CancellationToken cancellationToken = default) =>
+        ChangeAsync(
+            queue,
+            id,
+            wholeRun ? run => run.ListToRetryAsync(cancellationToken) : null,
+            job => job is { Status: JobStatus.Dead or JobStatus.Retrying } or { Status: JobStatus.Postponed, WaitsFor: null },
+            (control, jobs) => control.RetryAsync(jobs, cancellationToken),
+            cancellationToken);
+
+    /// <summary>Changes a job or the listed jobs of its run, and counts the confirmed changes.</summary>
+    private async Task<int> ChangeAsync(
         string queue,
-        string parent,
-        IEnumerable<T> jobs,
-        Func<T, string?>? key = null,
-        Func<T, string?>? id = null,
-        CancellationToken cancellationToken = default)
+        string id,
+        Func<RunJobs, IAsyncEnumerable<IReadOnlyList<QueueJob>>>? listRun,
+        Func<QueueJob, bool> canChange,
+        Func<JobControl, IReadOnlyList<QueueJob>, Task> change,
+        CancellationToken cancellationToken)
+    {
+        if (await GetJobAsync(queue, id, cancellationToken).ConfigureAwait(false) is not { } job)
+        {
+            return 0;
+        }
+
+        if (listRun is null)
+        {
+            return canChange(job) ? await ApplyAsync([job]).ConfigureAwait(false) : 0;
+        }
+
+        int count = 0;
+        await foreach (IReadOnlyList<QueueJob> jobs in
+            listRun(new RunJobs(_client, new JobFilter { Run = ParentJob.NameOf(queue, id) })).ConfigureAwait(false))
+        {
+            count += await ApplyAsync(jobs).ConfigureAwait(false);
+        }
+
+        return count;
+
+        async Task<int> ApplyAsync(IReadOnlyList<QueueJob> jobs)
+        {
+            var control = new JobControl(_client, jobs[0].Queue, _ => { });
+            await change(control, jobs).ConfigureAwait(false);
+
+            // A retried follow-up waits for its run again, which is an error only for one that was waiting already.
+            return jobs.Count - control.Errors.Keys.Count(each => each.WaitsFor is null);
+        }
+    }
+
+    private Task<IReadOnlyList<JobHandle>> StartInRunAsync<T>(
+        string queue, ParentJob parent, IEnumerable<TopicMessage<T>> jobs, CancellationToken cancellationToken)
     {
         JsonTypeInfo<T> json = _types.JsonOf<T>();
-        IEnumerable<OutgoingMessage> messages = jobs.Select(
-            job => JobPayload.Write(
-                new TopicMessage<T>(job) { Key = key?.Invoke(job), Id = id?.Invoke(job) }, json, _client.Report));
-        return CallAsync(queue, () => _client.StartChildrenAsync(queue, parent, messages, cancellationToken), cancellationToken);
+        IEnumerable<ChildJob> children = jobs.Select(job => new ChildJob(
+            JobPayload.Write(job, json, _client.Report), earlier => JobPayload.IsEarlierVersion(earlier, job.Value, json)));
+        return CallAsync(queue, () => _client.StartInRunAsync(queue, parent, children, cancellationToken), cancellationToken);
     }
-
-    /// <summary>Starts a job that waits for the run of a parent, like <see cref="WiberClient.StartJobAfterAsync"/>.</summary>
-    /// <typeparam name="T">The job type.</typeparam>
-    /// <param name="queue">The queue name.</param>
-    /// <param name="parent">
-    /// The parent as <c>QUEUE/ID</c>, or the <see cref="Message.JobName"/> of a handler's message.
-    /// </param>
-    /// <param name="job">The payload.</param>
-    /// <param name="cancellationToken">The token to cancel the operation. The job might still be stored.</param>
-    /// <exception cref="WiberApiException">
-    /// The request was rejected or timed out, or an earlier attempt had another payload.
-    /// </exception>
-    public Task<JobHandle> StartAfterAsync<T>(
-        string queue, string parent, T job, CancellationToken cancellationToken = default)
-    {
-        OutgoingMessage message = Write(new TopicMessage<T>(job));
-        return CallAsync(queue, () => _client.StartJobAfterAsync(queue, parent, message, cancellationToken), cancellationToken);
-    }
-
-    private OutgoingMessage Write<T>(TopicMessage<T> job) => JobPayload.Write(job, _types.JsonOf<T>(), _client.Report);
 
     /// <summary>A request can arrive before the host has declared its queue.</summary>
     private async Task<T> CallAsync<T>(string queue, Func<Task<T>> call, CancellationToken cancellationToken)

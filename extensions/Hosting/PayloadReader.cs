@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
@@ -16,13 +17,12 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
     /// <summary>Names of up to this length, such as Date and Data, often differ by one letter without a typo.</summary>
     private const int ShortNameMax = 5;
 
-    private static readonly string Name = JobPayload.NameOf(typeof(T));
-
     /// <summary>For such a type, text that is not JSON is corrupt.</summary>
     private static readonly bool HoldsAnyJson = typeof(JsonNode).IsAssignableFrom(typeof(T))
         || ((Type[])[typeof(object), typeof(JsonElement), typeof(JsonElement?), typeof(JsonDocument)]).Contains(typeof(T));
 
     private readonly HashSet<string> _properties = ListProperties(json);
+    private readonly ConcurrentDictionary<string, bool> _reported = new(StringComparer.Ordinal);
 
     public bool AcceptsAnyType { get; } = json.Kind is JsonTypeInfoKind.None or JsonTypeInfoKind.Dictionary;
 
@@ -72,7 +72,7 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
             problem = error.Message;
         }
 
-        throw new MessageFailedException($"the payload does not fit the job type {Name}: {problem}");
+        throw new MessageFailedException($"the payload does not fit the job type {JobType.Of(typeof(T)).Name}: {problem}");
     }
 
     /// <summary>Whether a payload fits the type, and has no other properties.</summary>
@@ -92,22 +92,70 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
         return IsComplete(document.RootElement, json);
     }
 
+    /// <summary>
+    /// Lists the constructor parameters that a payload which fits lacks, unless an earlier one has lacked them.
+    /// </summary>
+    public string[] ListNewlyMissing(Message message)
+    {
+        if (AcceptsAnyType || message.IsPayloadNull)
+        {
+            return [];
+        }
+
+        using JsonDocument document = Parse(message);
+        return [.. ListMissing(document.RootElement, typeof(T), json.Options).Where(name => _reported.TryAdd(name, true))];
+    }
+
     private static bool IsComplete(JsonElement value, JsonTypeInfo type) => (type.Kind, value.ValueKind) switch
     {
         (JsonTypeInfoKind.Object, JsonValueKind.Object) =>
-            type.Properties.Count > 0 && ListProperties(type).IsSubsetOf(value.EnumerateObject().Select(each => each.Name)),
+            ListProperties(type) is { Count: > 0 } names && names.IsSubsetOf(value.EnumerateObject().Select(each => each.Name)),
         (JsonTypeInfoKind.Enumerable, JsonValueKind.Array) =>
             !type.Options.TryGetTypeInfo(JobPayload.ItemOf(type.Type), out JsonTypeInfo? item)
             || value.EnumerateArray().All(each => IsComplete(each, item)),
         _ => true,
     };
 
+    /// <summary>A property with [JsonIgnore] is listed without accessors.</summary>
+    private static bool IsSerialized(JsonPropertyInfo property) => property is not { Get: null, Set: null };
+
+    /// <summary>
+    /// .NET 8 does not reveal a constructor's parameters, so each property of a type that needs arguments counts as one.
+    /// </summary>
+    private static IEnumerable<string> ListMissing(JsonElement value, Type type, JsonSerializerOptions options)
+    {
+        type = Nullable.GetUnderlyingType(type) ?? type;
+        if (value.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)
+            || !options.TryGetTypeInfo(type, out JsonTypeInfo? info))
+        {
+            return [];
+        }
+
+        StringComparison comparison =
+            options.PropertyNameCaseInsensitive ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
+        return (info.Kind, value.ValueKind) switch
+        {
+            (JsonTypeInfoKind.Enumerable, JsonValueKind.Array) =>
+                value.EnumerateArray().SelectMany(each => ListMissing(each, JobPayload.ItemOf(type), options)),
+            (JsonTypeInfoKind.Object, JsonValueKind.Object) =>
+                info.Properties.Where(each => IsSerialized(each) && !each.IsExtensionData).SelectMany(ListOfProperty),
+            _ => [],
+        };
+
+        IEnumerable<string> ListOfProperty(JsonPropertyInfo property) =>
+            value.EnumerateObject().Where(each => each.Name.Equals(property.Name, comparison)).ToArray() is [.., var found]
+                ? ListMissing(found.Value, property.PropertyType, options)
+                : info.CreateObject is null || type.IsValueType ? [$"{type.Name}.{property.Name}"] : [];
+    }
+
     private static HashSet<string> ListProperties(JsonTypeInfo type) => new(
-        type.Properties.Select(property => property.Name),
+        type.Properties.Where(IsSerialized).Select(property => property.Name),
         type.Options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal);
 
     private static JsonDocument Parse(Message message) =>
-        JsonDocument.Parse(message.GetBytes(), new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip });
+        JsonDocument.Parse(
+            message.GetBytes(),
+            new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip, MaxDepth = int.MaxValue });
 
     private static string[] ListNames(Message message)
     {
@@ -142,7 +190,8 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
 
         string[] names = ListNames(message);
         string[] missing = [.. _properties.Except(names, _properties.Comparer)];
-        bool mayBeEmpty = json.CreateObject is not null || message.FindHeader(JobPayload.TypeHeader) == Name;
+        bool mayBeEmpty =
+            json.CreateObject is not null || (JobType.Read(message) is { } named && JobType.Of(typeof(T)).Includes(named));
         if (missing.Length == _properties.Count && !(names.Length == 0 && mayBeEmpty))
         {
             return $"it has none of the properties {Join(_properties)}; its own are: {Join(names)}";

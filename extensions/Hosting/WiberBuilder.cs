@@ -106,33 +106,53 @@ public sealed class WiberBuilder
         }
 
         Services.AddHostedService<DeclarationService>();
+        WiberConsumerExtensions.AddScheduleWatch(Services);
         return this;
     }
 
     /// <summary>
     /// Declares a schedule that starts a job. The host creates or replaces it once the cluster is reachable, and logs a change. A
-    /// pause stays. Removing the call does not remove the schedule.
+    /// pause stays. To remove the schedule, replace the call with <see cref="RemoveSchedule"/>.
     /// </summary>
     /// <typeparam name="T">The job type.</typeparam>
     /// <param name="name">The name of the schedule, which is unique in the cluster.</param>
     /// <param name="cron">A cron expression with five fields, or six with the second first.</param>
     /// <param name="queue">The declared queue.</param>
     /// <param name="job">The payload of each run.</param>
-    /// <param name="options">The settings, or null for UTC with <see cref="ScheduleOptions.SkipIfUnfinished"/>.</param>
+    /// <param name="options">
+    /// The settings, or null. Here, <see cref="ScheduleOptions.SkipIfUnfinished"/> is true by default.
+    /// </param>
     /// <exception cref="InvalidOperationException">A schedule of this name is already declared.</exception>
     public WiberBuilder AddSchedule<T>(string name, string cron, string queue, T job, ScheduleOptions? options = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentException.ThrowIfNullOrEmpty(cron);
         ArgumentException.ThrowIfNullOrEmpty(queue);
-        var schedule = new ScheduleDeclaration(
+        return Declare(name, new ScheduleDeclaration(
             cron,
             queue,
             client => JobPayload.Write(new TopicMessage<T>(job), _types.JsonOf<T>(), client.Report),
-            options ?? new ScheduleOptions { SkipIfUnfinished = true });
+            options ?? new()));
+    }
+
+    /// <summary>
+    /// Declares that a schedule no longer exists. The host removes it once the cluster is reachable, and logs that. Its jobs
+    /// stay.
+    /// </summary>
+    /// <param name="name">The name of the schedule, which does not have to exist.</param>
+    /// <exception cref="InvalidOperationException">A schedule of this name is already declared.</exception>
+    public WiberBuilder RemoveSchedule(string name)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        return Declare(name, schedule: null);
+    }
+
+    private WiberBuilder Declare(string name, ScheduleDeclaration? schedule)
+    {
         if (!_declarations.Schedules.TryAdd(name, schedule))
         {
-            throw new InvalidOperationException($"schedule \"{name}\" is already declared; choose another name");
+            throw new InvalidOperationException(
+                $"schedule \"{name}\" is already declared; call AddSchedule or RemoveSchedule once");
         }
 
         Services.AddHostedService<DeclarationService>();

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -6,6 +7,8 @@ using Microsoft.Extensions.Logging;
 using Wiber.Client.Api;
 
 namespace Wiber.Client.Hosting;
+
+#pragma warning disable RS0026 // The overloads of AddWiberWorker differ in their number of type parameters.
 
 /// <summary>Provides extension methods that register hosted consumers.</summary>
 public static class WiberConsumerExtensions
@@ -56,8 +59,9 @@ public static class WiberConsumerExtensions
 
     /// <summary>
     /// Registers the handler of a job type in a declared queue. The handlers of a queue share one worker, which runs by the
-    /// queue's policy while the host runs. A job fails if no handler has its type, or if its payload does not fit that type. To
-    /// declare the queue, call <see cref="WiberBuilder.AddQueue"/>. To start jobs, inject <see cref="JobStarter"/>.
+    /// queue's policy while the host runs. A job fails if no worker has a handler for its type, or if its payload does not fit
+    /// that type. To declare the queue, call <see cref="WiberBuilder.AddQueue"/>. To start jobs, inject
+    /// <see cref="IJobStarter"/>.
     /// </summary>
     /// <typeparam name="T">The job type, which is deserialized from JSON. A string also receives plain text.</typeparam>
     /// <param name="services">The service collection, after a call to <see cref="WiberHostExtensions.AddWiber"/>.</param>
@@ -75,8 +79,31 @@ public static class WiberConsumerExtensions
     }
 
     /// <summary>
-    /// Registers a handler like <see cref="AddWiberWorker"/>, and stores the value that it returns for
-    /// <see cref="JobStarter.GetResultAsync"/>. The value is durable before the job is done, and replaces its other output.
+    /// Registers a class as the handler of a job type, like <see cref="AddWiberWorker{T}"/>. Unless the class is already a
+    /// service, it becomes a scoped one.
+    /// </summary>
+    /// <typeparam name="T">The job type, which is deserialized from JSON.</typeparam>
+    /// <typeparam name="THandler">The handler, whose constructor receives its services.</typeparam>
+    /// <param name="services">The service collection, after a call to <see cref="WiberHostExtensions.AddWiber"/>.</param>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="options">The worker's own options, which apply to all handlers of the queue, or null.</param>
+    /// <exception cref="InvalidOperationException">
+    /// Another handler of the queue has other options, or a type of the same name.
+    /// </exception>
+    public static IServiceCollection AddWiberWorker<
+        T, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
+        this IServiceCollection services, string queue, WiberConsumerOptions? options = null)
+        where THandler : class, IJobHandler<T>
+    {
+        services.AddWiberWorker<T>(
+            queue, (job, context, stop) => context.Get<THandler>().HandleAsync(job, context, stop), options);
+        services.TryAddScoped<THandler>();
+        return services;
+    }
+
+    /// <summary>
+    /// Registers a handler like <see cref="AddWiberWorker{T}"/>, and stores the value that it returns for
+    /// <see cref="IJobStarter.GetResultAsync"/>. The value is durable before the job is done, and replaces its other output.
     /// </summary>
     /// <typeparam name="T">The job type, which is deserialized from JSON. A string also receives plain text.</typeparam>
     /// <typeparam name="TResult">The result type. A result of more than 512 KiB of JSON fails the job permanently.</typeparam>
@@ -104,6 +131,9 @@ public static class WiberConsumerExtensions
         return AddHandler(services, queue, handler, options);
     }
 
+    internal static void AddScheduleWatch(IServiceCollection services) =>
+        services.AddHostedService(provider => provider.GetRequiredService<ScheduleWatch>());
+
     private static IServiceCollection AddHandler(
         IServiceCollection services, string queue, JobHandler handler, WiberConsumerOptions? options)
     {
@@ -127,7 +157,8 @@ public static class WiberConsumerExtensions
         var worker = new JobHandlers(queue);
         worker.Add(handler, options);
         services.AddSingleton(worker);
-        AddService(services, provider => DescribeWorker(worker, types, provider.GetRequiredService<Declarations>()));
+        AddService(services, provider => DescribeWorker(worker, types, provider));
+        AddScheduleWatch(services);
         return services;
     }
 
@@ -135,9 +166,9 @@ public static class WiberConsumerExtensions
     /// Unless the application declares the queue, its only handler also runs the jobs of another type whose payloads fit, because
     /// an application of 0.6.0 can have different names for one type.
     /// </summary>
-    private static ConsumerDescription DescribeWorker(JobHandlers worker, TopicTypes types, Declarations declarations)
+    private static ConsumerDescription DescribeWorker(JobHandlers worker, TopicTypes types, IServiceProvider provider)
     {
-        QueueDeclaration? declaration = declarations.Queues.GetValueOrDefault(worker.Queue);
+        QueueDeclaration? declaration = provider.GetRequiredService<Declarations>().Queues.GetValueOrDefault(worker.Queue);
         int hasWarned = 0;
         return new ConsumerDescription(worker.Queue, worker.Queue, worker.Options ?? new() { Queue = true }, Bind)
         {
@@ -145,8 +176,23 @@ public static class WiberConsumerExtensions
             Ready = declaration?.Decided.Task ?? Task.CompletedTask,
         };
 
-        Func<Message, MessageHandler?> Bind(ILogger logger) =>
-            worker.Bind(types, declaration is not null ? null : (type, handler) =>
+        Func<Message, MessageHandler?> Bind(ILogger logger)
+        {
+            var router = new JobRouter(
+                worker.Bind(types, logger), declaration is null ? (type, handler) => WarnOfType(logger, type, handler) : null);
+            var unknown = new UnknownJobs(
+                provider.GetRequiredService<WiberClient>(), worker.Queue, provider.GetRequiredService<DeployTiming>(), logger);
+            provider.GetRequiredService<ScheduleWatch>().AddWorker(worker.Queue, router);
+            return job => router.Find(job)?.Read(job) ?? (async (_, stop) =>
+            {
+                if (!router.HasUnknownType(job) || !await unknown.TryPostponeAsync(job, stop).ConfigureAwait(false))
+                {
+                    throw router.Reject(job);
+                }
+            });
+        }
+
+        void WarnOfType(ILogger logger, string type, string handler)
         {
             if (Interlocked.Exchange(ref hasWarned, 1) == 0)
             {
@@ -156,7 +202,7 @@ public static class WiberConsumerExtensions
                     type,
                     handler);
             }
-        });
+        }
     }
 
     private static TopicTypes FindTypes(IServiceCollection services, string method) =>

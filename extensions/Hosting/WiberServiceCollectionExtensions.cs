@@ -57,6 +57,9 @@ public static class WiberServiceCollectionExtensions
         services.AddSingleton(declarations);
         services.AddSingleton(typeof(ITopic<>), typeof(Topic<>));
         services.AddSingleton(provider => new JobStarter(provider.GetRequiredService<WiberClient>(), types, declarations));
+        services.TryAddTransient<IJobStarter>(provider => provider.GetRequiredService<JobStarter>());
+        services.AddSingleton(new DeployTiming());
+        services.AddSingleton<ScheduleWatch>();
         services.AddSingleton<ConsumerStates>();
         services.TryAddSingleton(
             provider => CreateClient(provider, configuration ?? provider.GetService<IConfiguration>(), name, configure));

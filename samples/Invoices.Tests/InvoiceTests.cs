@@ -9,7 +9,7 @@ namespace Wiber.Samples.Invoices.Tests;
 public sealed class InvoiceTests
 {
     [Fact]
-    public async Task A_later_request_reads_the_result_of_an_invoice()
+    public async Task A_month_sends_its_invoices_and_a_payment_cancels_a_reminder()
     {
         await using WiberTestCluster cluster = await WiberTestCluster.StartAsync(new() { Nodes = 1 });
         await using WebApplicationFactory<Program> app = new WebApplicationFactory<Program>()
@@ -17,15 +17,20 @@ public sealed class InvoiceTests
         using HttpClient client = app.CreateClient();
         using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
 
-        using HttpResponseMessage started = await client.PostAsync("/invoices/7", content: null, timeout.Token);
-        string id = await started.EnsureSuccessStatusCode().Content.ReadAsStringAsync(timeout.Token);
-        JobResult<string>? job;
-        while ((job = await client.GetFromJsonAsync<JobResult<string>>($"/jobs/{id}", timeout.Token))
-            is { State: "waiting" or "running" })
+        using HttpResponseMessage started =
+            await client.PostAsync("/months/2027-01?invoice=7&invoice=8", content: null, timeout.Token);
+        started.EnsureSuccessStatusCode();
+        while (await client.GetStringAsync("/states/2027-01/summary", timeout.Token) != "done")
         {
             await Task.Delay(50, timeout.Token);
         }
 
-        Assert.Equal(new JobResult<string>("done", "invoice-7.pdf", Error: null), job);
+        using HttpResponseMessage paid = await client.PostAsync("/invoices/7/payment", content: null, timeout.Token);
+
+        Assert.Equal(
+            new JobResult<string>("done", "invoice-7.pdf", Error: null),
+            await client.GetFromJsonAsync<JobResult<string>>("/results/2027-01/7", timeout.Token));
+        Assert.Equal("cancelled", await client.GetStringAsync("/states/reminder-7", timeout.Token));
+        Assert.Equal("postponed", await client.GetStringAsync("/states/reminder-8", timeout.Token));
     }
 }

@@ -8,6 +8,41 @@ namespace Wiber.Client.Api.Groups;
 /// </summary>
 public sealed record QueuePolicy
 {
+    // These come first, because the JSON source generator of .NET 8 initializes even an ignored property, with null.
+    // Their JSON names differ, so that the node rejects a field such as timeLimit instead of ignoring it.
+
+    /// <summary>Gets <see cref="PauseMs"/> as a time span.</summary>
+    [JsonIgnore]
+    [JsonPropertyName("ignoredFirstPause")]
+    public TimeSpan? FirstPause { get => ToTime(PauseMs); init => PauseMs = ToInt32(ToMs(value)); }
+
+    /// <summary>Gets <see cref="PauseMsMax"/> as a time span.</summary>
+    [JsonIgnore]
+    [JsonPropertyName("ignoredLongestPause")]
+    public TimeSpan? LongestPause { get => ToTime(PauseMsMax); init => PauseMsMax = ToInt32(ToMs(value)); }
+
+    /// <summary>
+    /// Gets <see cref="TimeLimitMs"/> as a time span. Zero and <see cref="Timeout.InfiniteTimeSpan"/> remove the limit.
+    /// </summary>
+    [JsonIgnore]
+    [JsonPropertyName("ignoredTimeLimit")]
+    public TimeSpan? TimeLimit
+    {
+        get => ToTime(TimeLimitMs);
+        init => TimeLimitMs = value == Timeout.InfiniteTimeSpan ? 0 : ToMs(value);
+    }
+
+    /// <summary>
+    /// Gets <see cref="RetentionMs"/> as a time span. Zero and <see cref="Timeout.InfiniteTimeSpan"/> keep the jobs.
+    /// </summary>
+    [JsonIgnore]
+    [JsonPropertyName("ignoredRetention")]
+    public TimeSpan? Retention
+    {
+        get => ToTime(RetentionMs);
+        init => RetentionMs = value == Timeout.InfiniteTimeSpan ? 0 : ToMs(value);
+    }
+
     /// <summary>Gets the number of attempts before a job is dead, up to 1,000, or 0 for no limit. The default is 10.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? Attempts { get; init; }
@@ -38,6 +73,18 @@ public sealed record QueuePolicy
     /// <summary>Gets the maximum number of running jobs across all workers, or 0 for no limit, which is the default.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? MaxRunning { get; init; }
+
+    private static TimeSpan? ToTime(long? ms) => ms is { } value
+        ? TimeSpan.FromTicks(long.CreateSaturating((Int128)value * TimeSpan.TicksPerMillisecond))
+        : null;
+
+    /// <summary>Rounds away from zero, which means no limit.</summary>
+    private static long? ToMs(TimeSpan? time) => time is { Ticks: var ticks }
+        ? (ticks / TimeSpan.TicksPerMillisecond) + Math.Sign(ticks % TimeSpan.TicksPerMillisecond)
+        : null;
+
+    /// <summary>A value that is too large stays so, and the node rejects it.</summary>
+    private static int? ToInt32(long? ms) => ms is { } value ? int.CreateSaturating(value) : null;
 }
 
 /// <summary>Describes a declared queue.</summary>

@@ -58,11 +58,13 @@ internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
 
     public TimeSpan StopNotice => job.IsHeld || job.Session.Margin > ProcessTree.Notice ? ProcessTree.Notice : job.Session.Margin;
 
-    public void Postpone(TimeSpan delay) => Postponement =
-        IsSettled ? throw new InvalidOperationException("cannot postpone the job, because its result was already reported")
-        : delay < TimeSpan.Zero || delay.TotalDays > PostponeDaysMax
+    public static TimeSpan RequirePostponement(TimeSpan delay) => delay < TimeSpan.Zero || delay.TotalDays > PostponeDaysMax
         ? throw new ArgumentException($"a job can be postponed by 0 to {PostponeDaysMax} days, but the delay is {delay}")
         : delay;
+
+    public void Postpone(TimeSpan delay) => Postponement =
+        IsSettled ? throw new InvalidOperationException("cannot postpone the job, because its result was already reported")
+        : RequirePostponement(delay);
 
     public void FailPermanently(string reason)
     {

@@ -70,6 +70,18 @@ public sealed class DueSchedulesTests
     }
 
     [Fact]
+    public void An_unchanged_declaration_keeps_all_missed_runs()
+    {
+        _bench.Put("a", "@hourly", missed: MissedRuns.All);
+        _bench.Now = _bench.Now.AddMinutes(210);
+
+        _bench.Put("a", "@hourly", missed: MissedRuns.All);
+        RunAfter(1);
+
+        Assert.Equal([1, 2, 3], _bench.RunsOf("a").Select(time => time.Hour));
+    }
+
+    [Fact]
     public void Replacing_a_schedule_keeps_an_overdue_run()
     {
         _bench.Put("a", "@hourly");

@@ -3,60 +3,33 @@ using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Hosting;
 using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Hosting;
 
 /// <summary>Typed jobs, results and declarations of a host, with an in-process node.</summary>
-public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime, ILoggerProvider
+public sealed class HostedJobTests(SingleNode node) : HostedJobBench(node)
 {
-    private readonly WiberClient _client = new([node.Http.BaseAddress!]);
-    private readonly RecordedLog _log = new();
-    private readonly ConcurrentQueue<object> _handled = new();
-    private readonly List<IHost> _hosts = [];
-    private readonly string _queue = $"q{Guid.NewGuid():N}";
-
-    private JobStarter Jobs => _hosts[^1].Services.GetRequiredService<JobStarter>();
-
-    public ILogger CreateLogger(string categoryName) => _log;
-
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
-    {
-        foreach (IHost host in _hosts)
-        {
-            await host.StopAsync();
-            host.Dispose();
-        }
-    }
-
-    public void Dispose()
-    {
-        _client.Dispose();
-        _log.Dispose();
-    }
-
     [Fact]
     public async Task Each_type_of_a_shared_queue_reaches_its_own_handler_even_with_the_same_properties()
     {
         await StartAsync(
-            wiber => Declare(wiber).AddWiberWorker<Invoice>(_queue, RecordAsync).AddWiberWorker<Refund>(_queue, RecordAsync));
+            wiber => Declare(wiber).AddWiberWorker<Invoice>(Queue, RecordAsync).AddWiberWorker<Refund>(Queue, RecordAsync));
 
-        await WaitAsync(await Jobs.StartAsync<object>(_queue, new Refund(1)));
-        await WaitAsync(await Jobs.StartAsync(_queue, new Invoice(2)));
-        QueueJob unknown = await WaitAsync(await Jobs.StartAsync(_queue, new Cleanup("tmp", 3)));
+        await WaitAsync(await Jobs.StartAsync<object>(Queue, new Refund(1)));
+        await WaitAsync(await Jobs.StartAsync(Queue, new Invoice(2)));
+        QueueJob unknown = await WaitAsync(await Jobs.StartAsync(Queue, new Cleanup("tmp", 3)));
         QueueJob ambiguous = await RunAsync("""{"number":4}""");
 
-        Assert.Equal([new Refund(1), new Invoice(2)], _handled);
+        Assert.Equal([new Refund(1), new Invoice(2)], Handled);
         Assert.Contains(
-            "no handler for the job type Cleanup, only for Invoice, Refund", unknown.LastError, StringComparison.Ordinal);
+            "no handler for the job type HostedJobTests.Cleanup, only for HostedJobTests.Invoice, HostedJobTests.Refund",
+            unknown.LastError,
+            StringComparison.Ordinal);
         Assert.Contains("wiber-job-type", ambiguous.LastError, StringComparison.Ordinal);
     }
 
@@ -64,11 +37,11 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     public async Task A_job_without_a_type_reaches_the_one_handler_that_has_its_properties()
     {
         await StartAsync(
-            wiber => Declare(wiber).AddWiberWorker<Invoice>(_queue, RecordAsync).AddWiberWorker<Cleanup>(_queue, RecordAsync));
+            wiber => Declare(wiber).AddWiberWorker<Invoice>(Queue, RecordAsync).AddWiberWorker<Cleanup>(Queue, RecordAsync));
 
         await RunAsync("""{"Folder":"tmp","OlderThanDays":3}""");
 
-        Assert.Equal([new Cleanup("tmp", 3)], _handled);
+        Assert.Equal([new Cleanup("tmp", 3)], Handled);
     }
 
     [Theory]
@@ -80,14 +53,14 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     [InlineData("""{"foldr":"tmp","olderThanDays":1}""", "\"foldr\" instead of \"folder\"")]
     [InlineData("""{"folder":1}""", "$.folder")]
     [InlineData("null", "ReceiveNull")]
-    [InlineData("intro.mp4", "does not fit the job type Cleanup")]
+    [InlineData("intro.mp4", "does not fit the job type HostedJobTests.Cleanup")]
     public async Task The_only_handler_gets_a_payload_that_fits(string payload, string? error)
     {
-        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Cleanup>(_queue, RecordAsync));
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Cleanup>(Queue, RecordAsync));
 
         QueueJob job = await RunAsync(payload);
 
-        Assert.Equal(error is null ? ("done", 1) : ("dead", 0), (job.State, _handled.Count));
+        Assert.Equal(error is null ? ("done", 1) : ("dead", 0), (job.State, Handled.Count));
         Assert.Contains(error ?? "", job.LastError ?? "", StringComparison.Ordinal);
     }
 
@@ -96,39 +69,39 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     [InlineData(false, "done")]
     public async Task Another_type_with_the_same_properties_runs_only_in_a_host_without_declarations(bool declares, string state)
     {
-        await _client.CreateQueueAsync(_queue, new() { Attempts = 1 });
-        await StartAsync(wiber => (declares ? Declare(wiber) : wiber.Services).AddWiberWorker<Invoice>(_queue, RecordAsync));
+        await Client.CreateQueueAsync(Queue, new() { Attempts = 1 });
+        await StartAsync(wiber => (declares ? Declare(wiber) : wiber.Services).AddWiberWorker<Invoice>(Queue, RecordAsync));
 
-        Assert.Equal(state, (await WaitAsync(await Jobs.StartAsync(_queue, new Refund(1)))).State);
-        Assert.Equal("dead", (await WaitAsync(await Jobs.StartAsync(_queue, new Cleanup("tmp", 1)))).State);
-        Assert.Equal(!declares, HasLogged("type Refund runs in the handler of Invoice"));
+        Assert.Equal(state, (await WaitAsync(await Jobs.StartAsync(Queue, new Refund(1)))).State);
+        Assert.Equal("dead", (await WaitAsync(await Jobs.StartAsync(Queue, new Cleanup("tmp", 1)))).State);
+        Assert.Equal(!declares, HasLogged("type HostedJobTests.Refund runs in the handler of HostedJobTests.Invoice"));
     }
 
     [Fact]
     public async Task Another_type_never_runs_with_default_values()
     {
-        await _client.CreateQueueAsync(_queue, new() { Attempts = 1 });
-        await StartAsync(wiber => wiber.Services.AddWiberWorker<List<Reminder>>(_queue, RecordAsync));
+        await Client.CreateQueueAsync(Queue, new() { Attempts = 1 });
+        await StartAsync(wiber => wiber.Services.AddWiberWorker<List<Reminder>>(Queue, RecordAsync));
 
-        QueueJob job = await WaitAsync(await Jobs.StartAsync(_queue, new List<Refund> { new(1) }));
+        QueueJob job = await WaitAsync(await Jobs.StartAsync(Queue, new List<Refund> { new(1) }));
 
-        Assert.Equal(("dead", 0), (job.State, _handled.Count));
+        Assert.Equal(("dead", 0), (job.State, Handled.Count));
     }
 
     [Fact]
     public async Task An_enum_is_read_by_its_name()
     {
-        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Reminder>(_queue, RecordAsync));
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Reminder>(Queue, RecordAsync));
 
         await RunAsync("""{"Number":1,"Day":"Friday"}""");
 
-        Assert.Equal([new Reminder(1, DayOfWeek.Friday)], _handled);
+        Assert.Equal([new Reminder(1, DayOfWeek.Friday)], Handled);
     }
 
     [Fact]
     public async Task Corrupt_json_does_not_reach_a_handler_of_any_json_as_a_string()
     {
-        await StartAsync(wiber => Declare(wiber).AddWiberWorker<System.Text.Json.JsonElement>(_queue, RecordAsync));
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<System.Text.Json.JsonElement>(Queue, RecordAsync));
 
         Assert.Equal("dead", (await RunAsync("""{"a":""")).State);
     }
@@ -136,10 +109,10 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     [Fact]
     public async Task A_result_that_cannot_be_serialized_does_not_repeat_the_work()
     {
-        await StartAsync(wiber => wiber.AddQueue(_queue, new() { Attempts = 3, PauseMs = 0 }).Services
-            .AddWiberWorkerWithResult<Invoice, double>(_queue, (_, _, _) => Task.FromResult(double.NaN)));
+        await StartAsync(wiber => wiber.AddQueue(Queue, new() { Attempts = 3, PauseMs = 0 }).Services
+            .AddWiberWorkerWithResult<Invoice, double>(Queue, (_, _, _) => Task.FromResult(double.NaN)));
 
-        QueueJob job = await WaitAsync(await Jobs.StartAsync(_queue, new Invoice(1)));
+        QueueJob job = await WaitAsync(await Jobs.StartAsync(Queue, new Invoice(1)));
 
         Assert.Equal(("dead", 1), (job.State, job.Attempts));
     }
@@ -152,11 +125,11 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     [InlineData("")]
     public async Task Plain_text_reaches_a_handler_of_strings(string text)
     {
-        await StartAsync(wiber => Declare(wiber).AddWiberWorker<string>(_queue, RecordAsync));
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<string>(Queue, RecordAsync));
 
         await RunAsync(text);
 
-        Assert.Equal([text], _handled);
+        Assert.Equal([text], Handled);
     }
 
     [Fact]
@@ -177,30 +150,30 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     [InlineData(false)]
     public async Task A_result_is_read_by_the_id_of_its_job(bool keepsOutput)
     {
-        await StartAsync(wiber => wiber.AddQueue(_queue, new() { Attempts = 3, PauseMs = 0, KeepOutput = keepsOutput }).Services
+        await StartAsync(wiber => wiber.AddQueue(Queue, new() { Attempts = 3, PauseMs = 0, KeepOutput = keepsOutput }).Services
             .AddWiberWorkerWithResult<Invoice, Cleanup>(
-                _queue, (job, _, _) => Task.FromResult(new Cleanup(new('x', job.Number), 7))));
+                Queue, (job, _, _) => Task.FromResult(new Cleanup(new('x', job.Number), 7))));
 
-        JobHandle generated = await Jobs.StartAsync(_queue, new Invoice(2));
+        JobHandle generated = await Jobs.StartAsync(Queue, new Invoice(2));
         await WaitAsync(generated);
-        QueueJob large = await WaitAsync(await Jobs.StartAsync(_queue, new Invoice(600_000), id: "large"));
-        await Jobs.StartAsync(_queue, new Invoice(1), id: "later", delay: TimeSpan.FromHours(1));
+        QueueJob large = await WaitAsync(await Jobs.StartAsync(Queue, new Invoice(600_000), id: "large"));
+        await Jobs.StartAsync(Queue, new Invoice(1), id: "later", delay: TimeSpan.FromHours(1));
 
-        Assert.Equal(new("done", new("xx", 7), null), await Jobs.GetResultAsync<Cleanup>(_queue, generated.Published.Id!));
+        Assert.Equal(new("done", new("xx", 7), null), await Jobs.GetResultAsync<Cleanup>(Queue, generated.Published.Id!));
         Assert.Equal("""{"folder":"xx","olderThanDays":7}""", (await generated.GetOutputAsync())!.GetText());
-        Assert.Equal(new("dead", null, large.LastError), await Jobs.GetResultAsync<Cleanup>(_queue, "large"));
+        Assert.Equal(new("dead", null, large.LastError), await Jobs.GetResultAsync<Cleanup>(Queue, "large"));
         Assert.Equal(1, large.Attempts);
-        Assert.Equal(new("postponed", null, null), await Jobs.GetResultAsync<Cleanup>(_queue, "later"));
-        Assert.Null(await Jobs.GetResultAsync<Cleanup>(_queue, "never"));
+        Assert.Equal(new("postponed", null, null), await Jobs.GetResultAsync<Cleanup>(Queue, "later"));
+        Assert.Null(await Jobs.GetResultAsync<Cleanup>(Queue, "never"));
     }
 
     [Fact]
     public async Task A_done_job_without_a_result_is_not_reported_with_a_default_value()
     {
-        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Invoice>(_queue, RecordAsync));
-        await WaitAsync(await Jobs.StartAsync(_queue, new Invoice(1), id: "one"));
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Invoice>(Queue, RecordAsync));
+        await WaitAsync(await Jobs.StartAsync(Queue, new Invoice(1), id: "one"));
 
-        await Assert.ThrowsAsync<InvalidOperationException>(() => Jobs.GetResultAsync<int>(_queue, "one"));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Jobs.GetResultAsync<int>(Queue, "one"));
     }
 
     [Fact]
@@ -208,14 +181,14 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     {
         static void Save() => throw new IOException("UNIQUE constraint failed");
 
-        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Invoice>(_queue, (_, context, _) =>
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Invoice>(Queue, (_, context, _) =>
         {
             context.Message.WriteOutput(new string('x', 600_000));
             throw new InvalidOperationException(
                 "See the inner exception.", new FormatException("between", Record.Exception(Save)));
         }));
 
-        JobHandle job = await Jobs.StartAsync(_queue, new Invoice(1));
+        JobHandle job = await Jobs.StartAsync(Queue, new Invoice(1));
 
         Assert.StartsWith(
             "InvalidOperationException: See the inner exception. ---> IOException: UNIQUE constraint failed",
@@ -228,34 +201,34 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     [Fact]
     public async Task A_deploy_changes_the_policy_and_the_schedule_and_keeps_their_pauses()
     {
-        await StartAsync(wiber => wiber.AddQueue(_queue, new() { Attempts = 3, MaxRunning = 2 })
-            .AddSchedule(_queue, "0 2 * * *", _queue, new Cleanup("tmp", 30)));
-        await WaitForLogAsync($"Created schedule {_queue}");
-        await _client.PauseGroupAsync(_queue);
-        await _client.PauseScheduleAsync(_queue);
+        await StartAsync(wiber => wiber.AddQueue(Queue, new() { Attempts = 3, MaxRunning = 2 })
+            .AddSchedule(Queue, "0 2 * * *", Queue, new Cleanup("tmp", 30)));
+        await WaitForLogAsync($"Created schedule {Queue}");
+        await Client.PauseGroupAsync(Queue);
+        await Client.PauseScheduleAsync(Queue);
 
-        await StartAsync(wiber => wiber.AddQueue(_queue, new() { TimeLimitMs = 5_000 })
-            .AddSchedule(_queue, "0 3 * * *", _queue, new Cleanup("tmp", 30)));
-        await WaitForLogAsync($"Changed schedule {_queue} from \"0 2 * * *\"");
+        await StartAsync(wiber => wiber.AddQueue(Queue, new() { TimeLimitMs = 5_000 })
+            .AddSchedule(Queue, "0 3 * * *", Queue, new Cleanup("tmp", 30)));
+        await WaitForLogAsync($"Changed schedule {Queue} from \"0 2 * * *\"");
 
-        QueueDescription queue = await _client.GetQueueAsync(_queue);
-        Schedule schedule = (await _client.GetSchedulesAsync()).Single(each => each.Name == _queue);
+        QueueDescription queue = await Client.GetQueueAsync(Queue);
+        Schedule schedule = (await Client.GetSchedulesAsync()).Single(each => each.Name == Queue);
         Assert.Equal(
             (10, 5_000, null, true), (queue.Policy.Attempts, queue.Policy.TimeLimitMs, queue.Policy.MaxRunning, queue.Paused));
         Assert.Equal(("0 3 * * *", true), (schedule.Cron, schedule.Paused));
-        Assert.True(HasLogged($"Changed queue {_queue}"));
+        Assert.True(HasLogged($"Changed queue {Queue}"));
 
         // A host that has finished its declarations cannot apply them again after a reconnect.
-        await _hosts[0].Services.GetServices<IHostedService>().OfType<DeclarationService>().Single().ExecuteTask!
+        await Hosts[0].Services.GetServices<IHostedService>().OfType<DeclarationService>().Single().ExecuteTask!
             .WaitAsync(TimeSpan.FromMinutes(1));
     }
 
     [Fact]
     public async Task A_rejected_declaration_is_logged_and_degrades_the_health_check()
     {
-        await StartAsync(wiber => wiber.AddQueue(_queue).AddSchedule(_queue, "daily", _queue, "x"));
-        await WaitForLogAsync($"Cannot declare schedule {_queue}");
-        HealthCheckService health = _hosts[0].Services.GetRequiredService<HealthCheckService>();
+        await StartAsync(wiber => wiber.AddQueue(Queue).AddSchedule(Queue, "daily", Queue, "x"));
+        await WaitForLogAsync($"Cannot declare schedule {Queue}");
+        HealthCheckService health = Hosts[0].Services.GetRequiredService<HealthCheckService>();
 
         using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         HealthReportEntry report = (await health.CheckHealthAsync(timeout.Token)).Entries["wiber"];
@@ -268,15 +241,15 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
     public async Task Errors_and_warnings_name_members_of_the_library()
     {
         var reports = new ConcurrentQueue<string>();
-        using var client = new WiberClient([node.Http.BaseAddress!], new() { Report = reports.Enqueue });
+        using var client = new WiberClient([Address], new() { Report = reports.Enqueue });
         WiberApiException unknown =
             await Assert.ThrowsAsync<WiberApiException>(() => client.StartJobAsync("no-such-queue-here", "x"));
-        await client.CreateQueueAsync(_queue);
-        await client.CreateScheduleAsync(_queue, "0 2 * * *", _queue, "x");
+        await client.CreateQueueAsync(Queue);
+        await client.CreateScheduleAsync(Queue, "0 2 * * *", Queue, "x");
 
-        QueueDescription kept = await client.CreateQueueAsync(_queue, new() { Attempts = 1 });
+        QueueDescription kept = await client.CreateQueueAsync(Queue, new() { Attempts = 1 });
         WiberApiException exists =
-            await Assert.ThrowsAsync<WiberApiException>(() => client.CreateScheduleAsync(_queue, "0 3 * * *", _queue, "x"));
+            await Assert.ThrowsAsync<WiberApiException>(() => client.CreateScheduleAsync(Queue, "0 3 * * *", Queue, "x"));
 
         Assert.Equal(10, kept.Policy.Attempts);
         Assert.Contains("AlterQueueAsync", Assert.Single(reports), StringComparison.Ordinal);
@@ -295,44 +268,13 @@ public sealed class HostedJobTests(SingleNode node) : IClassFixture<SingleNode>,
             ActivityStopped = span => traced.Enqueue($"{span.GetTagItem("url.full")}"),
         };
         ActivitySource.AddActivityListener(listener);
-        await StartAsync(wiber => Declare(wiber).AddWiberWorker<string>(_queue, RecordAsync));
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<string>(Queue, RecordAsync));
 
         await RunAsync("x");
         using var http = new HttpClient();
-        await http.GetStringAsync(new Uri(node.Http.BaseAddress!, $"/v1/queues/{_queue}"));
+        await http.GetStringAsync(new Uri(Address, $"/v1/queues/{Queue}"));
 
-        Assert.Single(traced, url => url.Contains(_queue, StringComparison.Ordinal));
-    }
-
-    private static Task<QueueJob> WaitAsync(JobHandle job) => job.WaitAsync().WaitAsync(TimeSpan.FromMinutes(1));
-
-    private IServiceCollection Declare(WiberBuilder wiber) => wiber.AddQueue(_queue, new() { Attempts = 1 }).Services;
-
-    private bool HasLogged(string text) => _log.Lines.Any(line => line.Contains(text, StringComparison.Ordinal));
-
-    private Task WaitForLogAsync(string text) => ScriptedGroupNode.WaitAsync(() => HasLogged(text), text);
-
-    private Task RecordAsync<T>(T job, MessageContext context, CancellationToken cancellationToken)
-    {
-        _handled.Enqueue(job!);
-        return Task.CompletedTask;
-    }
-
-    /// <summary>Runs a job as another front end starts it.</summary>
-    private async Task<QueueJob> RunAsync(string payload)
-    {
-        await WaitForLogAsync($"Created queue {_queue}");
-        return await WaitAsync(await _client.StartJobAsync(_queue, payload));
-    }
-
-    private Task StartAsync(Action<WiberBuilder> configure)
-    {
-        var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
-        builder.Configuration["ConnectionStrings:wiber"] = node.Http.BaseAddress!.ToString();
-        builder.Logging.AddProvider(this);
-        configure(builder.AddWiber());
-        _hosts.Add(builder.Build());
-        return _hosts[^1].StartAsync();
+        Assert.Single(traced, url => url.Contains(Queue, StringComparison.Ordinal));
     }
 
     private sealed record Invoice(int Number);

@@ -1,0 +1,176 @@
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Hosting;
+
+namespace Wiber.Client.Testing;
+
+/// <summary>
+/// Records jobs for a unit test, and neither serializes nor runs them. As in a cluster, a repeated ID or a repeated attempt of a
+/// parent starts no job twice. A returned handle has only its <see cref="JobHandle.Published"/>. The methods are thread-safe.
+/// </summary>
+public sealed class FakeJobStarter : IJobStarter
+{
+    // Also the lock of the other fields.
+    private readonly List<FakeJob> _jobs = [];
+
+    /// <summary>The offsets of the jobs by their queue, and their ID or their position among their siblings.</summary>
+    private readonly Dictionary<(string Queue, object Identity), int> _offsets = [];
+
+    /// <summary>Each attempt of a parent counts its children without an ID again.</summary>
+    private readonly Dictionary<(string Queue, ParentJob Attempt), int> _positions = [];
+
+    /// <summary>Gets the jobs in the order of their starts.</summary>
+    public IReadOnlyList<FakeJob> Jobs
+    {
+        get
+        {
+            lock (_jobs)
+            {
+                return [.. _jobs];
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    public Task<JobHandle> StartAsync<T>(
+        string queue,
+        T job,
+        string? key = null,
+        string? id = null,
+        TimeSpan? delay = null,
+        CancellationToken cancellationToken = default) =>
+        Task.FromResult(Record(queue, job, key, id, delay, parent: null));
+
+    /// <inheritdoc/>
+    public Task<IReadOnlyList<JobHandle>> StartChildrenAsync<T>(
+        string queue,
+        string parent,
+        IEnumerable<T> jobs,
+        Func<T, string?>? key = null,
+        Func<T, string?>? id = null,
+        CancellationToken cancellationToken = default) => Task.FromResult<IReadOnlyList<JobHandle>>(
+            [.. jobs.Select(
+                job => Record(queue, job, key?.Invoke(job), id?.Invoke(job), delay: null, new(parent, WaitsForRun: false)))]);
+
+    /// <inheritdoc/>
+    public Task<JobHandle> StartAfterAsync<T>(
+        string queue, string parent, T job, string? id = null, CancellationToken cancellationToken = default) =>
+        Task.FromResult(Record(queue, job, key: null, id, delay: null, new(parent, WaitsForRun: true)));
+
+    /// <inheritdoc/>
+    public Task<QueueJob?> GetJobAsync(string queue, string id, CancellationToken cancellationToken = default) =>
+        Task.FromResult(Find(queue, id) is { } job ? Describe(job) : null);
+
+    /// <inheritdoc/>
+    public Task<JobResult<TResult>?> GetResultAsync<TResult>(
+        string queue, string id, CancellationToken cancellationToken = default) =>
+        Task.FromResult<JobResult<TResult>?>(Find(queue, id) switch
+        {
+            null => null,
+            var job when Describe(job).Status != JobStatus.Done => new(job.State, default, job.PermanentError),
+            { Result: TResult result } job => new(job.State, result, Error: null),
+            _ => throw new InvalidOperationException(
+                $"job \"{id}\" of queue {queue} is done, but has no {typeof(TResult).Name} result; set FakeJob.Result"),
+        });
+
+    /// <inheritdoc/>
+    public Task<int> CancelAsync(string queue, string id, bool wholeRun = false, CancellationToken cancellationToken = default) =>
+        Task.FromResult(Change(queue, id, wholeRun, job => Describe(job).CanCancel, JobStatus.Cancelled));
+
+    /// <inheritdoc/>
+    public Task<int> RetryAsync(string queue, string id, bool wholeRun = false, CancellationToken cancellationToken = default) =>
+        Task.FromResult(Change(
+            queue,
+            id,
+            wholeRun,
+            job => Describe(job).Status is var status
+                && (status is JobStatus.Dead or JobStatus.Retrying
+                    || (status == JobStatus.Postponed && !wholeRun && !job.IsFollowUp)),
+            JobStatus.Waiting));
+
+    private static QueueJob Describe(FakeJob job) => new()
+    {
+        Queue = job.Queue,
+        Topic = job.Queue,
+        State = job.State,
+        Id = job.Id,
+        Key = job.Key,
+        Parent = job.Parent,
+        LastError = job.PermanentError,
+    };
+
+    private FakeJob? Find(string queue, string id) => Jobs.FirstOrDefault(job => job.Queue == queue && job.Id == id);
+
+    private int Change(string queue, string id, bool wholeRun, Func<FakeJob, bool> canChange, JobStatus status)
+    {
+        lock (_jobs)
+        {
+            // A parent precedes its children. It is not among the jobs if the test has created it.
+            HashSet<string> run = [ParentJob.NameOf(queue, id)];
+            int count = 0;
+            foreach (FakeJob job in _jobs)
+            {
+                string name = ParentJob.NameOf(job.Queue, job.Id);
+                if (wholeRun && job.Parent is { } parent && run.Contains(parent))
+                {
+                    run.Add(name);
+                }
+
+                if (run.Contains(name) && canChange(job))
+                {
+                    job.State = status.ToName();
+                    count++;
+                }
+            }
+
+            return count;
+        }
+    }
+
+    private JobHandle Record(string queue, object? payload, string? key, string? id, TimeSpan? delay, ParentJob? parent)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(queue);
+        string? parentName = null;
+        if (parent is not null)
+        {
+            // A running job's name has its lease after the queue.
+            (string parentQueue, string parentId) = ParentJob.Split(parent.Name ?? "")
+                ?? throw new ArgumentException(
+                    $"the parent must be QUEUE/ID or a Message.JobName, but is \"{parent.Name}\"", nameof(parent));
+            parentName = ParentJob.NameOf(parentQueue.Split(':')[0], parentId);
+            id = id is null ? null : $"{parentId}/{id}";
+        }
+
+        lock (_jobs)
+        {
+            string storedId = id ?? $"{_jobs.Count + 1}.0";
+            object identity = storedId;
+            if (id is null && parent is not null)
+            {
+                int position = _positions[(queue, parent)] = _positions.GetValueOrDefault((queue, parent)) + 1;
+                identity = (parentName, parent.WaitsForRun, position);
+            }
+
+            bool isNew = _offsets.TryAdd((queue, identity), _jobs.Count);
+            if (isNew)
+            {
+                _jobs.Add(new FakeJob(queue, storedId)
+                {
+                    Payload = payload,
+                    Key = key,
+                    Delay = delay,
+                    Parent = parentName,
+                    IsFollowUp = parent is { WaitsForRun: true },
+                    State = (delay > TimeSpan.Zero || parent is { WaitsForRun: true } ? JobStatus.Postponed : JobStatus.Waiting)
+                        .ToName(),
+                });
+            }
+
+            int offset = _offsets[(queue, identity)];
+            return new JobHandle(
+                client: null,
+                queue,
+                new PublishAnswer { Topic = queue, Partition = 0, Offset = offset, Id = _jobs[offset].Id, Duplicate = !isNew });
+        }
+    }
+}

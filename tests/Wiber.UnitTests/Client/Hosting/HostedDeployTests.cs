@@ -1,0 +1,301 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Hosting;
+using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Hosting.Version1;
+using Wiber.UnitTests.Client.Hosting.Version2;
+
+namespace Wiber.UnitTests.Client.Hosting;
+
+/// <summary>Several versions of an application in one queue.</summary>
+public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
+{
+    private readonly ConcurrentDictionary<string, bool> _interrupted = new();
+
+    /// <summary>The jobs of samples/Invoices. They have one attempt, so any failure is a dead job.</summary>
+    [Fact]
+    public async Task No_job_dies_in_a_rolling_deploy_and_its_rollback()
+    {
+        Timing = new() { SoleGrace = TimeSpan.FromMinutes(10) };
+        IHost[] running = [await StartVersionAsync(1), await StartVersionAsync(1)];
+        var months = new List<JobHandle>();
+        int step = 0;
+        foreach (int version in (int[])[2, 2, 1, 1])
+        {
+            // Each step replaces an instance while parents that have started their children are running.
+            for (int i = 0; i < 4; i++)
+            {
+                months.Add(await Jobs.StartAsync(Queue, new CloseMonth($"{step}-{i}", step), id: $"{step}-{i}"));
+            }
+
+            await WaitUntilAsync(() => Task.FromResult(_interrupted.Count == months.Count));
+            await running[step % 2].StopAsync();
+            running[step % 2] = await StartVersionAsync(version);
+            Handled.Enqueue(step);
+            if (step < 3)
+            {
+                // The new type runs as long as one instance knows it.
+                JobHandle[] audits =
+                    await Task.WhenAll(Enumerable.Range(0, 8).Select(i => Jobs.StartAsync(Queue, new Audit($"{i}"))));
+                Assert.All(await Task.WhenAll(audits.Select(WaitAsync)), job => Assert.Equal("done", job.State));
+            }
+
+            step++;
+        }
+
+        Handled.Enqueue("finish");
+        foreach (JobHandle month in months)
+        {
+            Assert.Equal("5 done", (await month.WaitForRunAsync().WaitAsync(TimeSpan.FromMinutes(1))).ToString());
+        }
+
+        Assert.Equal(0, (await Client.GetGroupAsync(Queue)).Jobs!.Dead);
+        Assert.NotEmpty(Handled.OfType<Bill>());
+        Assert.NotEmpty(Handled.OfType<Invoice>());
+    }
+
+    [Theory]
+    [InlineData(1, 2)]
+    [InlineData(2, 1)]
+    public async Task An_interrupted_parent_finishes_in_another_version(int before, int after)
+    {
+        IHost first = await StartVersionAsync(before);
+        JobHandle month = await Jobs.StartAsync(Queue, new CloseMonth("may", 0), id: "may");
+        await WaitUntilAsync(() => Task.FromResult(!_interrupted.IsEmpty));
+        await first.StopAsync();
+
+        Handled.Enqueue("finish");
+        await StartVersionAsync(after);
+
+        Assert.Equal("5 done", (await month.WaitForRunAsync().WaitAsync(TimeSpan.FromMinutes(1))).ToString());
+    }
+
+    [Fact]
+    public async Task A_child_with_other_values_or_of_another_type_is_still_a_conflict()
+    {
+        await StartAsync(wiber => Declare(wiber));
+        await Jobs.StartAsync(Queue, 0, id: "p");
+        Task<IReadOnlyList<JobHandle>> Start<T>(T job) => Jobs.StartChildrenAsync(Queue, $"{Queue}/p", [job], id: _ => "c");
+        await Start(new Version1.Summary("may"));
+
+        Assert.True((await Start(new Version2.Summary("may", 3)))[0].Published is { Duplicate: true, PayloadDiffers: false });
+        await Assert.ThrowsAsync<WiberApiException>(() => Start(new Version2.Summary("june", 0)));
+        await Assert.ThrowsAsync<WiberApiException>(() => Start(new CloseMonth("may", 0)));
+    }
+
+    [Fact]
+    public async Task A_job_waits_for_an_instance_with_its_handler_without_using_an_attempt()
+    {
+        Timing = new() { SoleGrace = TimeSpan.FromMinutes(10) };
+        await StartVersionAsync(1);
+        JobHandle job = await Jobs.StartAsync(Queue, new Audit("may"));
+        await WaitForLogAsync("no handler for its type Audit");
+
+        await StartVersionAsync(2);
+
+        Assert.True(await WaitAsync(job) is { State: "done", LastError: null });
+    }
+
+    [Fact]
+    public async Task A_job_that_no_instance_can_handle_ends_dead()
+    {
+        Timing = new() { SharedGrace = TimeSpan.FromMilliseconds(500), SoleGrace = TimeSpan.FromDays(1) };
+        await StartVersionAsync(1);
+        await StartVersionAsync(1);
+
+        QueueJob job = await WaitAsync(await Jobs.StartAsync(Queue, new Audit("may")));
+
+        Assert.Equal("dead", job.State);
+        Assert.Contains("no handler for the job type Audit", job.LastError, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Nested_types_of_one_name_are_different_types(bool handlesDeletion)
+    {
+        await StartAsync(wiber =>
+        {
+            Declare(wiber).AddWiberWorker<CreateOrder.Command>(Queue, RecordAsync);
+            _ = handlesDeletion ? wiber.Services.AddWiberWorker<DeleteOrder.Command>(Queue, RecordAsync) : null;
+        });
+
+        QueueJob job = await WaitAsync(await Jobs.StartAsync(Queue, new DeleteOrder.Command(7)));
+
+        Assert.Equal(handlesDeletion ? "done" : "dead", job.State);
+        Assert.Equal(handlesDeletion ? [new DeleteOrder.Command(7)] : Array.Empty<object>(), Handled);
+    }
+
+    [Fact]
+    public async Task Jobs_of_release_0_7_reach_nested_and_renamed_types()
+    {
+        static OutgoingMessage Released(string type, string payload) =>
+            OutgoingMessage.Text(payload) with { Headers = new Dictionary<string, string> { ["wiber-job-type"] = type } };
+
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Bill>(Queue, RecordAsync)
+            .AddWiberWorker<CreateOrder.Command>(Queue, RecordAsync).AddWiberWorker<DeleteOrder.Command>(Queue, RecordAsync));
+
+        await RunAsync(Released("Invoice", """{"number":1}"""));
+        await RunAsync(Released("Invoice", """{"number":2}"""));
+        await RunAsync(Released("Command", """{"id":3,"name":"tea"}"""));
+        await RunAsync(Released("Command", """{"id":4}"""));
+
+        Assert.Equal([new Bill(1), new Bill(2), new CreateOrder.Command(3, "tea"), new DeleteOrder.Command(4)], Handled);
+        Assert.Equal((1, 1), (CountLogged("lacks Bill.currency"), CountLogged(" lacks ")));
+    }
+
+    [Theory]
+    [InlineData(typeof(DeleteOrder.Command), "Command")]
+    [InlineData(typeof(DeleteOrder.Command[]), "Command[]")]
+    [InlineData(typeof(Dictionary<string, DeleteOrder.Command>), "Dictionary<String,Command>")]
+    [InlineData(typeof(List<int>[]), "List`1[]")]
+    [InlineData(typeof(Bill), "Invoice")]
+    [InlineData(typeof(List<Bill>), "List<Invoice>")]
+    public void A_job_has_the_name_that_a_worker_of_release_0_7_expects(Type type, string name) =>
+        Assert.Equal(name, JobType.Of(type).AddTo("x").Headers!["wiber-job-type"]);
+
+    [Fact]
+    public void A_former_name_cannot_have_another_handler() => Assert.Throws<InvalidOperationException>(
+        () => new ServiceCollection().AddWiber().Services.AddWiberWorker<Invoice>("q", RecordAsync)
+            .AddWiberWorker<Bill>("q", RecordAsync));
+
+    [Fact]
+    public async Task An_ignored_property_does_not_make_a_payload_incomplete()
+    {
+        await Client.CreateQueueAsync(Queue, new() { Attempts = 1 });
+        await StartAsync(wiber => wiber.Services.AddWiberWorker<Cached>(Queue, RecordAsync));
+
+        Assert.Equal("done", (await WaitAsync(await Jobs.StartAsync(Queue, new Invoice(1)))).State);
+        Assert.False(HasLogged(" lacks "));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_schedule_without_a_handler_degrades_the_health_check_until_it_is_removed(bool hasWorker)
+    {
+        Timing = new() { ScheduleCheck = TimeSpan.FromMilliseconds(50) };
+        await StartAsync(wiber => wiber.AddQueue(Queue).AddSchedule(Queue, "0 2 1 1 *", Queue, new Audit("may")));
+        await WaitForLogAsync($"Created schedule {Queue}");
+        IHost host = await StartAsync(
+            wiber => _ = hasWorker ? Declare(wiber).AddWiberWorker<Invoice>(Queue, RecordAsync) : Declare(wiber));
+        async Task<HealthReportEntry> CheckAsync() =>
+            (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["wiber"];
+
+        await WaitUntilAsync(async () => await CheckAsync() is { Status: HealthStatus.Degraded, Description: { } text }
+            && text.Contains($"schedule {Queue} have no handler", StringComparison.Ordinal));
+        await StartAsync(wiber => wiber.RemoveSchedule(Queue).RemoveSchedule("never-existed"));
+        await WaitUntilAsync(async () => !(await CheckAsync()).Description!.Contains("no handler", StringComparison.Ordinal));
+
+        await WaitForLogAsync($"Removed schedule {Queue}");
+        Assert.DoesNotContain(await Client.GetSchedulesAsync(), each => each.Name == Queue);
+        Assert.False(HasLogged("Cannot declare"));
+    }
+
+    [Theory]
+    [InlineData(null, true)]
+    [InlineData(false, false)]
+    public async Task A_time_zone_does_not_change_whether_a_schedule_skips(bool? skips, bool expected)
+    {
+        ScheduleOptions options = skips is { } own
+            ? new() { TimeZone = "Europe/Berlin", SkipIfUnfinished = own }
+            : new() { TimeZone = "Europe/Berlin" };
+        await StartAsync(wiber => wiber.AddQueue(Queue).AddSchedule(Queue, "0 2 1 1 *", Queue, "x", options));
+        await WaitForLogAsync($"Created schedule {Queue}");
+
+        Assert.Equal(expected, (await Client.GetSchedulesAsync()).Single(each => each.Name == Queue).SkipIfUnfinished);
+    }
+
+    [Fact]
+    public Task A_schedule_without_json_metadata_fails_the_start() => Assert.ThrowsAsync<InvalidOperationException>(
+        () => StartAsync(wiber => wiber.UseJson(TextJson.Default).AddSchedule(Queue, "0 2 * * *", Queue, new Audit("may"))));
+
+    [Theory]
+    [InlineData("dd.MM.yyyy", false)]
+    [InlineData("yyyy-MM-dd", true)]
+    public void A_converted_date_is_declared_only_in_a_standard_format(string format, bool isDeclared)
+    {
+        var types = new TopicTypes();
+        var options = new JsonSerializerOptions { Converters = { new DateFormat(format) } };
+        options.MakeReadOnly(populateMissingResolver: true);
+        types.Add(options.GetTypeInfo);
+
+        OutgoingMessage job = JobPayload.Write(
+            new(new Due(new(2026, 3, 4), TimeSpan.FromDays(2), new(2026, 3, 4), new(8, 30))), types.JsonOf<Due>(), _ => { });
+
+        Assert.Equal(
+            $$"""{{{(isDeclared ? "\"At\":\"DateTime\"," : "")}}"Day":"DateOnly","Time":"TimeOnly","Within":"TimeSpan"}""",
+            job.Headers!["wiber-types"]);
+    }
+
+    private Task<IHost> StartVersionAsync(int version) => StartAsync(wiber =>
+    {
+        IServiceCollection services = Declare(wiber);
+        if (version == 1)
+        {
+            AddHandlers(services, n => new Invoice(n), month => new Version1.Summary(month));
+        }
+        else
+        {
+            AddHandlers(services, n => new Bill(n, "USD"), month => new Version2.Summary(month, 2));
+            services.AddWiberWorker<Audit>(Queue, RecordAsync);
+        }
+    });
+
+    private void AddHandlers<TInvoice, TSummary>(
+        IServiceCollection services, Func<int, TInvoice> invoice, Func<string, TSummary> summary) => services
+        .AddWiberWorker<TInvoice>(Queue, RecordAsync, new() { Parallel = 32, ShutdownGrace = TimeSpan.Zero })
+        .AddWiberWorker<TSummary>(Queue, RecordAsync)
+        .AddWiberWorker<CloseMonth>(Queue, async (job, context, stop) =>
+        {
+            IJobStarter jobs = context.Get<IJobStarter>();
+            await jobs.StartChildrenAsync(
+                Queue, context.Message.JobName!, [invoice(1), invoice(2), invoice(3)], cancellationToken: stop);
+            await jobs.StartAfterAsync(Queue, context.Message.JobName!, summary(job.Month), "summary", stop);
+            await jobs.StartAsync(
+                Queue, invoice(4), id: $"reminder-{job.Month}", delay: TimeSpan.FromSeconds(1), cancellationToken: stop);
+            _interrupted[job.Month] = true;
+
+            // The parent outlasts the replacement of both instances.
+            while (!Handled.Contains("finish") && !Handled.Contains(job.Step + 1))
+            {
+                await Task.Delay(20, stop);
+            }
+        });
+
+    private sealed record CloseMonth(string Month, int Step);
+
+    private sealed record Cached(int Number)
+    {
+        [JsonIgnore]
+        public string? Text { get; init; }
+    }
+
+    private sealed record Due(DateTime At, TimeSpan Within, DateOnly Day, TimeOnly Time);
+
+    private sealed class DateFormat(string format) : JsonConverter<DateTime>
+    {
+        public override DateTime Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            DateTime.ParseExact(reader.GetString()!, format, provider: null);
+
+        public override void Write(Utf8JsonWriter writer, DateTime value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(value.ToString(format, provider: null));
+    }
+
+    private static class CreateOrder
+    {
+        public sealed record Command(int Id, string Name);
+    }
+
+    private static class DeleteOrder
+    {
+        public sealed record Command(int Id);
+    }
+}

@@ -1,0 +1,13 @@
+using Wiber.Client.Hosting;
+
+namespace Wiber.UnitTests.Client.Hosting.Version2;
+
+/// <summary>Renamed, with a new property.</summary>
+[FormerJobName("Invoice")]
+internal sealed record Bill(int Number, string? Currency = "EUR");
+
+/// <summary>With a new property.</summary>
+internal sealed record Summary(string Month, int Copies);
+
+/// <summary>A new type.</summary>
+internal sealed record Audit(string Month);
