@@ -25,6 +25,7 @@ public sealed partial class CSharpExampleTests
         global using Microsoft.Extensions.DependencyInjection;
         global using Wiber.Client;
         global using Wiber.Client.Api;
+        global using Wiber.Client.Api.Groups;
         global using Wiber.Client.Consuming;
         global using Wiber.Client.Hosting;
         global using Wiber.Client.Messages;
@@ -44,6 +45,10 @@ public sealed partial class CSharpExampleTests
             public static ITopic<Order> orders;
             public static Order order;
             public static Dictionary<string, string> headers;
+            public static IJobStarter jobs;
+            public static MessageContext context;
+            public static CloseMonth job;
+            public static Invoice[] invoices;
 
             public static Task RenderAsync(Message job, CancellationToken stop) => null;
             public static Task ChargeAsync(Message message, CancellationToken stop) => null;
@@ -52,12 +57,19 @@ public sealed partial class CSharpExampleTests
             public static void Use(long offset, ReadOnlySpan<byte> payload) { }
 
             public record Order(string Id);
-            public record Cleanup(int Days);
+            public record Cleanup(int OlderThanDays);
+            public record CloseMonth(string Month, int[] Invoices);
+            public record Invoice(int Number);
+            public record Reminder(int Invoice);
+            public record Summary(string Month);
+            public class Archive { public Task DeleteAsync(int days, CancellationToken stop) => null; }
+            public class Handler<T> : IJobHandler<T> { public Task HandleAsync(T job, MessageContext c, CancellationToken t) => null; }
+            public class CleanupHandler : Handler<Cleanup>;
+            public class CloseMonthHandler(IJobStarter jobs) : Handler<CloseMonth>;
             public class Billing
             {
                 public Task ChargeAsync(Order order, CancellationToken stop) => null;
-                public Task CleanAsync(Cleanup job, CancellationToken stop) => null;
-                public Task<string> SendAsync(Order order, CancellationToken stop) => null;
+                public Task<string> SendAsync(Invoice job) => null;
             }
 
             public class ShopJson { public static System.Text.Json.Serialization.JsonSerializerContext Default; }
@@ -108,6 +120,6 @@ public sealed partial class CSharpExampleTests
     [GeneratedRegex(@"AddOpenTelemetry|\[JsonSerializable")]
     private static partial Regex NeedsPackageOrGenerator();
 
-    [GeneratedRegex(@"^(System|netstandard|Microsoft\.(AspNetCore|Extensions)|Wiber\.Client|Confluent|xunit\.core)\.")]
+    [GeneratedRegex(@"^(System|netstandard|Microsoft\.(AspNetCore|Extensions)|Wiber\.Client|Confluent|xunit\.(core|assert))\.")]
     private static partial Regex Library();
 }
