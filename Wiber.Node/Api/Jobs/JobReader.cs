@@ -78,7 +78,10 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
         broker.FindTopicName(job.Id.Partition.Topic) != topic ? null
         : FindMessage(job.Id, isLetter: false) ?? (job.State?.Details.Link is { } letter ? FindMessage(letter, isLetter: true) : null);
 
-    public QueueJob Describe(string topic, FoundJob job)
+    /// <param name="topic">The job's topic.</param>
+    /// <param name="job">The job.</param>
+    /// <param name="isChanged">Whether the request changed it. To clients, a wait in the response to a retry means a rejection.</param>
+    public QueueJob Describe(string topic, FoundJob job, bool isChanged = false)
     {
         JobMessage? message = FindMessage(topic, job);
         JobState state = job.State ?? default;
@@ -118,7 +121,7 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
             Progress = progress.Find(queue, job),
             LastAttempt = attempt,
             Parent = parent,
-            WaitsFor = state.IsHeld ? parent : null,
+            WaitsFor = state.IsHeld && !isChanged ? parent : null,
             FollowUpLevel = followUpLevel,
             Run = run,
         };

@@ -113,9 +113,11 @@ internal sealed class JobsEndpoint(
         FoundJob Find(string topic, JobId id) =>
             reader.Find(topic, id) is var now && states.TryGetValue(now.Id, out FoundJob then) ? then : now;
 
+        QueueJob Describe(string topic, FoundJob job) => reader.Describe(topic, job, isChanged: states.ContainsKey(job.Id));
+
         // Reading in offset order takes the fewest reads.
         var described = jobs.Distinct().OrderBy(job => job.Id, JobId.Order)
-            .ToDictionary(job => job, job => reader.Describe(job.Topic, Find(job.Topic, job.Id)));
+            .ToDictionary(job => job, job => Describe(job.Topic, Find(job.Topic, job.Id)));
         return jobs.Select(job => described[job]);
     }
 

@@ -83,8 +83,9 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
 
         await foreach (IReadOnlyList<QueueJob> jobs in new RunJobs(_admin.Client, new() { Run = $"{split}/night" }).ListToRetryAsync(default))
         {
-            QueueJob retried = Assert.Single(await _admin.Client.RetryJobsAsync(jobs[0].Queue, [.. jobs.Select(job => job.ToRange())]));
-            Assert.Equal(retried.Queue == summary, retried.WaitsFor is not null);
+            var control = new JobControl(_admin.Client, jobs[0].Queue, _ => { });
+            QueueJob retried = Assert.Single(await control.RetryAsync(jobs, default));
+            Assert.Equal((retried.Queue == summary ? "postponed" : "waiting", 0), (retried.State, control.Errors.Count));
         }
 
         await _admin.RunNextAsync(rows);
