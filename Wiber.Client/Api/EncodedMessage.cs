@@ -19,6 +19,8 @@ internal sealed class EncodedMessage(byte[] frame)
 
     private MessageFacts? _facts;
 
+    public byte[] Frame => frame;
+
     public string Id
     {
         get

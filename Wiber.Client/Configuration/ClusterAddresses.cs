@@ -128,7 +128,7 @@ public static class ClusterAddresses
         }
     }
 
-    private static ClusterConfig Create(
+    internal static ClusterConfig Create(
         string name, string folder, IReadOnlyList<Uri> addresses, IEnumerable<NodeConfig> nodes, SecurityOptions security,
         ClusterView? view) =>
         new(name, Path.Combine(folder, ClusterConfig.DefaultFileName), folder, new RaftOptions(),

@@ -8,7 +8,7 @@ namespace Wiber.Client.Processes;
 /// <summary>Steers processes with signals.</summary>
 internal sealed class UnixProcessControl : ProcessControl
 {
-    private const int SignalKill = 9;
+    public const int SignalKill = 9;
     public const int SignalTerminate = 15;
     private const int ErrorNoSuchProcess = 3;
 

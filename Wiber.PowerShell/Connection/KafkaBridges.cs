@@ -20,6 +20,15 @@ internal static class KafkaBridges
         }
     }
 
+    /// <summary>Returns a cluster with the settings that it was connected with.</summary>
+    public static KafkaPlace Complete(KafkaPlace place)
+    {
+        lock (Gate)
+        {
+            return Known.GetValueOrDefault(place.ToString(), (place, null)).Place;
+        }
+    }
+
     /// <summary>The program for a cluster, which is started if it does not run.</summary>
     /// <param name="place">The cluster. If it was noted before, its settings are those of then: objects name it without them.</param>
     public static KafkaBridge Find(KafkaPlace place)

@@ -84,19 +84,11 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
     }
 
     /// <summary>Each job's record has the advice, but the handler's log has it once.</summary>
-    public void WriteAdvice()
+    public void WriteAdvice(string advice)
     {
-        if (attempt.Advice is not { } advice)
-        {
-            return;
-        }
-
         _kept?.AddRecord(new OutputRecord(OutputKind.Advice, advice).Serialize());
         _kept?.AddText($"WARNING: {advice}\n");
-        if (!Array.Exists(warnings.ToArray(), entry => entry.Text == advice))
-        {
-            warnings.Add(attempt.Message, advice, "WARNING: ");
-        }
+        warnings.Advise(attempt.Message, advice);
     }
 
     /// <returns>False if the text only repeats an information record.</returns>

@@ -43,8 +43,6 @@ internal sealed class DatesAsText(Ast block)
         ConvertExpressionAst cast => cast.StaticType == typeof(string),
         InvokeMemberExpressionAst { Static: true } call => $"{call.Member}".Contains("Parse", StringComparison.OrdinalIgnoreCase),
         BinaryExpressionAst { Operator: TokenKind.Plus } sum => sum.Left.StaticType == typeof(string),
-        BinaryExpressionAst operation =>
-            operation.Operator is TokenKind.Isplit or TokenKind.Ireplace or TokenKind.Imatch or TokenKind.Ilike,
         CommandAst command => "Join-Path".Equals(command.GetCommandName(), StringComparison.OrdinalIgnoreCase),
         AssignmentStatementAst { Left: VariableExpressionAst variable } assignment when assignment.Right == ast =>
             FindConversion(FindScope(assignment), variable.VariablePath.UserPath, assignment.Extent.EndOffset) is not null,

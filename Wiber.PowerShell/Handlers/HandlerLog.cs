@@ -29,7 +29,8 @@ public sealed class WiberHandlerLogEntry
 }
 
 /// <summary>A handler's most recent output or warnings, kept as text to bound their size. Thread-safe.</summary>
-internal sealed class HandlerLog
+/// <param name="forward">In an isolated process, receives each text and its prefix instead. Advice has no prefix.</param>
+internal sealed class HandlerLog(Action<string, string?>? forward = null)
 {
     private const int EntriesMax = 100;
     private const int TextCharsMax = 1_000;
@@ -43,6 +44,12 @@ internal sealed class HandlerLog
     /// <summary>Adds a text that the script block wrote while it processed a message. Only the worker's log shows the prefix.</summary>
     public void Add(WiberMessage? message, string text, string prefix = "")
     {
+        if (forward is not null)
+        {
+            forward(Truncate(text), prefix);
+            return;
+        }
+
         var entry = new WiberHandlerLogEntry
         {
             Time = DateTimeOffset.Now,
@@ -60,6 +67,19 @@ internal sealed class HandlerLog
             }
 
             _entries.Enqueue(entry);
+        }
+    }
+
+    /// <summary>Adds a warning of the module, unless the log still has it.</summary>
+    public void Advise(WiberMessage? message, string advice)
+    {
+        if (forward is not null)
+        {
+            forward(advice, null);
+        }
+        else if (!Array.Exists(ToArray(), entry => entry.Text == Truncate(advice)))
+        {
+            Add(message, advice, "WARNING: ");
         }
     }
 

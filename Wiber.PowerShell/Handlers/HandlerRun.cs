@@ -220,9 +220,7 @@ internal sealed class HandlerRun : IHandlerRun
 
     private async Task RunScriptAsync(Message message, CancellationToken cancellationToken)
     {
-        object? payload = _settings is { RestoresObjects: true, AsJson: false }
-            ? PayloadReader.Restore(message)
-            : PayloadReader.Read(message, _settings.AsJson);
+        object? payload = PayloadReader.Read(message, _settings.Payloads);
         var given = new WiberGroupMessage(message, payload, _cluster.ToString(), _consumer.Group, _consumer.Member, commit: null);
         try
         {
@@ -272,8 +270,8 @@ internal sealed class HandlerRun : IHandlerRun
     }
 }
 
-/// <summary>The values of the parameters, and whether the content type selects the payloads to parse.</summary>
-internal sealed record HandlerSettings(bool IsQueue, int Parallel, bool AsJson, TimeSpan ShutdownGrace, bool RestoresObjects);
+/// <summary>The values of the parameters, and the payloads to parse.</summary>
+internal sealed record HandlerSettings(bool IsQueue, int Parallel, TimeSpan ShutdownGrace, PayloadMode Payloads);
 
 /// <summary>A warning that is raised in the background, and written by the next cmdlet that shows the handler.</summary>
 internal sealed class PendingWarning(string text)

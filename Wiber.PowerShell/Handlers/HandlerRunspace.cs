@@ -1,7 +1,9 @@
+using System.Collections;
 using System.Collections.ObjectModel;
 using System.Management.Automation;
 using System.Management.Automation.Language;
 using System.Management.Automation.Runspaces;
+using Wiber.PowerShell.Handlers.Binding;
 using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Pipeline;
 using Shell = System.Management.Automation.PowerShell;
@@ -27,14 +29,22 @@ internal sealed class HandlerRunspace : IDisposable
     private readonly ChildProcesses _children;
     private readonly ExitCodeVariable _exitCode;
     private readonly SkippedCommands _skipped;
+    private readonly EnvironmentWatch? _environment;
     private RunspaceBaseline? _baseline;
     private ScriptAttempt? _current;
 
-    public HandlerRunspace(RunspaceTemplate template, HandlerSource source, HandlerLog output, HandlerLog warnings)
+    /// <param name="template">Opens the runspace.</param>
+    /// <param name="readSource">Called in the open runspace, whose types a deserialized variable needs.</param>
+    /// <param name="output">Receives the output.</param>
+    /// <param name="warnings">Receives the warnings.</param>
+    /// <param name="environment">Null if no other attempt shares the process.</param>
+    public HandlerRunspace(
+        RunspaceTemplate template, Func<HandlerSource> readSource, HandlerLog output, HandlerLog warnings, EnvironmentWatch? environment)
     {
-        (_source, _output, _warnings) = (source, output, warnings);
+        (_output, _warnings, _environment) = (output, warnings, environment);
         _host = new HandlerHost(OnHostText);
         _runspace = template.Open(_host);
+        HandlerSource source = _source = readSource();
         var engine = (EngineIntrinsics)_runspace.SessionStateProxy.GetVariable("ExecutionContext");
         _session = engine.SessionState;
 
@@ -65,7 +75,7 @@ internal sealed class HandlerRunspace : IDisposable
         shell.Runspace = _runspace;
         if (attempt.Input is not { } input)
         {
-            string? failure = Invoke(shell.AddCommand(InitializationName, useLocalScope: false), attempt);
+            string? failure = Invoke(shell.AddCommand(InitializationName, useLocalScope: false), attempt, advice: []);
             RunspaceTemplate.StopOnErrors(_session.PSVariable, stops: _source.File is null);
             _baseline = new RunspaceBaseline(_session);
             return failure;
@@ -77,9 +87,15 @@ internal sealed class HandlerRunspace : IDisposable
             LastReceived.Note(message, _runspace);
         }
 
-        attempt.Advice = AddCall(shell, input);
         int transcripts = _host.Transcripts;
-        string? reason = Invoke(shell, attempt);
+        IDictionary? environment = attempt.Message is null ? null : _environment?.Mark();
+        string? reason = Invoke(shell, attempt, AddCall(shell, input));
+        if (environment is not null && _environment!.DescribeChange(environment) is { } change)
+        {
+            attempt.Output!.WriteAdvice(change);
+        }
+
+        attempt.ReadsText = attempt is { Message: { WasReadAsText: true, MayBeEdited: false }, ParsesJson: false };
         for (; _host.Transcripts > transcripts; _host.Transcripts--)
         {
             StopTranscript();
@@ -87,6 +103,12 @@ internal sealed class HandlerRunspace : IDisposable
 
         return reason;
     }
+
+    /// <summary>
+    /// Begins to close a stuck runspace, from any thread. At its exit, PowerShell would close an open one itself, and wait for it.
+    /// </summary>
+    public void Abandon() =>
+        _ = Task.Factory.StartNew(_runspace.Close, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     public void Dispose()
     {
@@ -99,8 +121,8 @@ internal sealed class HandlerRunspace : IDisposable
     private void Define(string name, ScriptBlock block) =>
         ((FunctionInfo)_session.InvokeProvider.Item.Set($"function:{name}", block)[0].BaseObject).Options = ScopedItemOptions.ReadOnly;
 
-    /// <returns>A warning about the arguments, or null.</returns>
-    private string? AddCall(Shell shell, object input)
+    /// <returns>The warnings about the arguments.</returns>
+    private List<string> AddCall(Shell shell, object input)
     {
         if (_source.File is null)
         {
@@ -113,23 +135,23 @@ internal sealed class HandlerRunspace : IDisposable
                 shell.AddArgument(input);
             }
 
-            return input is WiberMessage message ? _source.DatesAsText.Describe(message.Stored) : null;
+            return input is WiberMessage message && _source.DatesAsText.Describe(message.Stored) is { } warning ? [warning] : [];
         }
 
         _session.PSVariable.Set(ScriptFile.MessageVariable, input);
         return _source.File.AddCall(shell, _session, ((WiberMessage)input).Payload);
     }
 
-    private string? Invoke(Shell shell, ScriptAttempt attempt)
+    private string? Invoke(Shell shell, ScriptAttempt attempt, List<string> advice)
     {
-        bool isFile = _source.File is not null && attempt.Message is not null;
+        bool isFile = attempt.IsFile = _source.File is not null && attempt.Message is not null;
         if (!isFile)
         {
             shell.AddParameter(UsingValues.Parameter, _source.Using);
         }
 
         AttemptOutput output = attempt.Output = new(attempt, _host, _output, _warnings);
-        output.WriteAdvice();
+        advice.ForEach(output.WriteAdvice);
         Forward(shell.Streams.Warning);
         Forward(shell.Streams.Information);
         Forward(shell.Streams.Error);
@@ -158,7 +180,7 @@ internal sealed class HandlerRunspace : IDisposable
         ScriptExit? exit = isFile ? _exitCode.OutermostExit : _exitCode.Failure;
         object code = exit?.Code ?? _host.ExitCode;
         failure ??= code is 0 ? null : attempt.Describe($"exit code {code}", exit?.StackTrace);
-        return failure ?? (isFile && output.FirstError is { } written ? attempt.Describe($"{written}", written.ScriptStackTrace) : null);
+        return failure ?? attempt.FindWrittenError();
 
         void Forward<T>(PSDataCollection<T> stream) => stream.DataAdded += (_, _) =>
         {

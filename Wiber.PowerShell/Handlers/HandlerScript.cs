@@ -6,11 +6,12 @@ using Wiber.Client.Consuming;
 using Wiber.Client.Processes;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Handlers.Isolation;
 using Wiber.PowerShell.Messages;
 
 namespace Wiber.PowerShell.Handlers;
 
-/// <summary>A handler's script block and the pool of runspaces that run it, one for each concurrent message.</summary>
+/// <summary>A handler's script block and the runspaces or processes that run it, one for each concurrent message.</summary>
 /// <param name="source">The script blocks and their variables.</param>
 /// <param name="template">Opens the runspaces.</param>
 /// <param name="allowsWhatIf">Whether a message can succeed although a command ran with -WhatIf.</param>
@@ -24,9 +25,6 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         + "Add -AsJson to Register-WiberHandler, or call $_.GetText() if you need the text. In a declared queue, JSON also arrives as "
         + "an object if it is sent with the content type application/json.";
 
-    /// <summary>How long a stopped script block may take to end. PowerShell cannot interrupt a .NET call.</summary>
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
-
     /// <summary>A short time limit must not let one slow login end the handler.</summary>
     private static readonly TimeSpan ReplacementLimitMin = TimeSpan.FromSeconds(15);
 
@@ -36,8 +34,12 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
     private readonly List<Task> _abandoned = [];
     private readonly ConcurrentStack<ScriptRunner> _idle = new();
     private readonly SignalSentinel _signals = new();
+    private readonly EnvironmentWatch _environment = new();
     private TimeSpan? _replacementLimit;
     private int _hasWarnedOfText;
+
+    /// <summary>Starts a process for each attempt, or null if attempts share this process.</summary>
+    public IsolatedLauncher? Launcher { get; init; }
 
     /// <summary>The warning that the block has read an object as text.</summary>
     public PendingWarning TextWarning { get; } = new(ObjectIsText);
@@ -55,10 +57,28 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         + "the same arguments and without pipeline input, add -WhatIf:$false to Register-WiberHandler",
         "Remove -WhatIf from the script block.");
 
-    /// <summary>Opens and initializes a runspace in advance, so that this does not count toward an attempt's time limit.</summary>
+    public static string DescribeInitialization(string? reason) => $"the handler's initialization failed: {reason}";
+
+    /// <summary>
+    /// Opens and initializes a runspace in advance, so that this does not count toward an attempt's time limit. An isolated handler only
+    /// checks that this works, because a process that waits for its job would have stale modules and logins.
+    /// </summary>
     /// <exception cref="CommandException">The initialization script failed.</exception>
     public async Task AddRunspaceAsync(CancellationToken cancellationToken)
     {
+        if (Launcher is not null)
+        {
+            var trial = new ScriptAttempt(input: null, cancellationToken);
+            await new IsolatedAttempt(Launcher, trial, Output, Warnings).RunAsync(cancellationToken).ConfigureAwait(false);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (await trial.Outcome.Task.ConfigureAwait(false) is { } reason)
+            {
+                throw InitializationError(reason, trial);
+            }
+
+            return;
+        }
+
         long start = Stopwatch.GetTimestamp();
         await AddRunspaceAsync(limit: null, cancellationToken).ConfigureAwait(false);
         _replacementLimit ??= (timeLimit < ReplacementLimitMin ? ReplacementLimitMin : timeLimit) + Stopwatch.GetElapsedTime(start);
@@ -74,8 +94,8 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
     /// <exception cref="CommandException">The handler cannot continue, for a reason other than this message.</exception>
     public async Task<bool> RunAsync(object input, CancellationToken shutdown, CancellationToken cancellationToken)
     {
-        ScriptRunner? runner;
-        while (!_idle.TryPop(out runner) || !runner.IsOpen)
+        ScriptRunner? runner = null;
+        while (Launcher is null && (!_idle.TryPop(out runner) || !runner.IsOpen))
         {
             runner?.Dispose();
             await AddRunspaceAsync(_replacementLimit, shutdown).ConfigureAwait(false);
@@ -85,19 +105,24 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         var attempt =
             new ScriptAttempt(input, cancellationToken) { Kept = message?.Stored.Job is { KeepsOutput: true } ? new() : null };
         int signals = _signals.Mark();
-        await RunOrStopAsync(runner, attempt, cancellationToken).ConfigureAwait(false);
+        await (runner?.RunOrStopAsync(attempt, cancellationToken)
+            ?? new IsolatedAttempt(Launcher!, attempt, Output, Warnings).RunAsync(cancellationToken)).ConfigureAwait(false);
         attempt.Kept?.CopyTo(message!.Stored.Job!);
         Task<string?> outcome = attempt.Outcome.Task;
         if (!outcome.IsCompleted)
         {
-            await AbandonAsync(runner, outcome).ConfigureAwait(false);
+            await AbandonAsync(runner!, outcome).ConfigureAwait(false);
             await AddRunspaceAsync(_replacementLimit, shutdown).ConfigureAwait(false);
             throw new OperationCanceledException(cancellationToken);
         }
 
-        _idle.Push(runner);
-        if (message is { WasReadAsText: true, MayBeEdited: false } && !attempt.ParsesJson && _hasWarnedOfText == 0
-            && HasProperties(message.Stored) && Interlocked.Exchange(ref _hasWarnedOfText, 1) == 0)
+        if (runner is not null)
+        {
+            _idle.Push(runner);
+        }
+
+        if (attempt.ReadsText && _hasWarnedOfText == 0 && HasProperties(message!.Stored)
+            && Interlocked.Exchange(ref _hasWarnedOfText, 1) == 0)
         {
             Warnings.Add(message, ObjectIsText, "WARNING: ");
             TextWarning.Raise();
@@ -136,23 +161,12 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         }
     }
 
+    private static CommandException InitializationError(string? reason, ScriptAttempt attempt) =>
+        new(InitializationFailed, $"{DescribeInitialization(reason)}\n{attempt.Detail}".TrimEnd());
+
     /// <summary>Whether a payload is a JSON object or array, even if its sender did not declare that.</summary>
     private static bool HasProperties(Message message) =>
         message.GetText().AsSpan().TrimStart() is ['{' or '[', ..] && PayloadForm.Fits("application/json", message.GetBytes());
-
-    /// <summary>Returns when the attempt has an outcome, or is stuck after it was stopped.</summary>
-    private static async Task RunOrStopAsync(ScriptRunner runner, ScriptAttempt attempt, CancellationToken cancellationToken)
-    {
-        runner.Start(attempt);
-        Task running = attempt.Outcome.Task;
-        await running.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!running.IsCompleted)
-        {
-            await attempt.Stop().WaitAsync(ProcessTree.Notice + StopTimeout, CancellationToken.None)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await running.WaitAsync(StopTimeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
 
     private async Task AddRunspaceAsync(TimeSpan? limit, CancellationToken cancellationToken)
     {
@@ -161,12 +175,12 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         var opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var runner = new ScriptRunner(() =>
         {
-            var runspace = new HandlerRunspace(template, source, Output, Warnings);
+            var runspace = new HandlerRunspace(template, () => source, Output, Warnings, _environment);
             opened.SetResult();
             return runspace;
         });
         var attempt = new ScriptAttempt(input: null, deadline.Token);
-        Task running = RunOrStopAsync(runner, attempt, deadline.Token);
+        Task running = runner.RunOrStopAsync(attempt, deadline.Token);
 
         // Only the script can hang. Opening a runspace is merely slow on a busy machine.
         await Task.WhenAny(opened.Task, running).ConfigureAwait(false);
@@ -185,7 +199,7 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
             ? $"it took longer than {Quantity.Time((long)limit!.Value.TotalMilliseconds)} in a replacement runspace; check what it waits "
                 + "for, or increase -TimeLimit"
             : outcome.Exception?.InnerException?.Message ?? await outcome.ConfigureAwait(false);
-        throw new CommandException(InitializationFailed, $"the handler's initialization failed: {reason}\n{attempt.Detail}".TrimEnd());
+        throw InitializationError(reason, attempt);
     }
 
     /// <summary>Abandons a stuck runspace. Its stop is pending, so the block ends as soon as the call returns.</summary>

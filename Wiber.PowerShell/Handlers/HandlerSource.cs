@@ -1,5 +1,10 @@
 using System.Management.Automation;
 using System.Management.Automation.Language;
+using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Handlers.Binding;
+using Wiber.PowerShell.Handlers.Isolation;
+using Wiber.PowerShell.Parameters;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Handlers;
 
@@ -10,15 +15,34 @@ internal sealed class HandlerSource
     private readonly Dictionary<string, object?> _variables = new(StringComparer.OrdinalIgnoreCase);
     private readonly SortedSet<string> _undefined = new(StringComparer.OrdinalIgnoreCase);
     private readonly PassedBlocks _passed;
+    private readonly bool _isIsolated;
 
-    /// <exception cref="Errors.CommandException">A <c>$using:</c> value cannot be used in another runspace.</exception>
-    public HandlerSource(ScriptBlock block, ScriptBlock? initialization, SessionState session)
+    /// <exception cref="CommandException">A <c>$using:</c> value cannot be used in another runspace.</exception>
+    public HandlerSource(ScriptBlock block, ScriptBlock? initialization, SessionState session, bool isIsolated)
     {
-        _session = session.PSVariable;
+        (_session, _isIsolated) = (session.PSVariable, isIsolated);
         _passed = new PassedBlocks(session.Module, CaptureForBlock);
         Block = Parse(block, text => CaptureUsing(AssignMessage(text)));
         Initialization = Parse(initialization ?? ScriptBlock.Create(""), CaptureUsing);
         DatesAsText = new DatesAsText(block.Ast);
+    }
+
+    /// <summary>Reads what <see cref="Write"/> wrote, in the runspace of an isolated process.</summary>
+    public HandlerSource(BinaryReader reader)
+    {
+        (_session, _passed) = (EngineInternals.CurrentSession.PSVariable, new PassedBlocks(caller: null, CaptureForBlock));
+        (Block, Initialization) = (ReadBlock(reader), ReadBlock(reader));
+        DatesAsText = new DatesAsText(Block.Ast);
+        File = reader.ReadBoolean() ? new ScriptFile(reader) : null;
+        foreach (string name in reader.ReadList(reader.ReadString))
+        {
+            _variables[name] = ReadValue(reader);
+        }
+
+        foreach (string expression in reader.ReadList(reader.ReadString))
+        {
+            Using.Capture(FindUsing(Parser.ParseInput($"& {expression}", out _, out _)).First(), ReadValue(reader));
+        }
     }
 
     public DatesAsText DatesAsText { get; }
@@ -65,6 +89,46 @@ internal sealed class HandlerSource
         globals.Set("wiberMessage", message);
         globals.Set("wiberInput", new object[] { message }.GetEnumerator());
     }
+
+    /// <summary>Writes the blocks for an isolated process, and copies of the variables, as Start-Job does.</summary>
+    public void Write(BinaryWriter writer)
+    {
+        WriteBlock(writer, Block);
+        WriteBlock(writer, Initialization);
+        writer.Write(File is not null);
+        File?.Write(writer);
+        writer.WriteList(_variables.Keys, writer.Write);
+        foreach (object? value in _variables.Values)
+        {
+            WriteValue(writer, value);
+        }
+
+        writer.WriteList(Using.Captured, each => writer.Write(each.Expression));
+        Using.Captured.ForEach(each => WriteValue(writer, each.Value));
+    }
+
+    private static void WriteBlock(BinaryWriter writer, ScriptBlock block)
+    {
+        writer.Write(block.Ast.Extent.Text);
+        writer.WriteOptional(block.File);
+    }
+
+    private static ScriptBlock ReadBlock(BinaryReader reader) =>
+        Parser.ParseInput(reader.ReadString(), reader.ReadOptional(), out _, out _).GetScriptBlock();
+
+    /// <summary>CLIXML would turn a script block into a string.</summary>
+    private static void WriteValue(BinaryWriter writer, object? value)
+    {
+        var block = Argument.Base(value) as ScriptBlock;
+        writer.WriteOptional(block is null ? PSSerializer.Serialize(value) : null);
+        if (block is not null)
+        {
+            WriteBlock(writer, block);
+        }
+    }
+
+    private static object? ReadValue(BinaryReader reader) =>
+        reader.ReadOptional() is { } xml ? PSSerializer.Deserialize(xml) : ReadBlock(reader);
 
     /// <summary>
     /// An inherited <c>$_</c> is null in a <c>process</c> block, and after a <c>switch</c> or <c>catch</c>, which restore only the
@@ -145,7 +209,16 @@ internal sealed class HandlerSource
         return text;
     }
 
-    private object? Read(VariablePath path) => _passed.Unbind(_session.GetValue(path.UserPath), path.UserPath);
+    private object? Read(VariablePath path)
+    {
+        object? value = _session.GetValue(path.UserPath);
+        PassedBlocks passed = !_isIsolated || Argument.Base(value) is ScriptBlock ? _passed : new(caller: null, _ =>
+            throw CommandException.InvalidArgument(
+                $"$using:{path.UserPath} contains a script block, which -Isolated cannot copy; pass the block in a variable of its own, or "
+                + "define it in -InitializationScript",
+                "Use -InitializationScript."));
+        return passed.Unbind(value, path.UserPath);
+    }
 
     /// <summary>A block that is passed by <c>$using:</c> leaves the session, so the session variables that it names go with it.</summary>
     private void CaptureForBlock(Ast block)

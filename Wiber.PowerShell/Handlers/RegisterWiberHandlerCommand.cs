@@ -8,6 +8,9 @@ using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Groups;
+using Wiber.PowerShell.Handlers.Binding;
+using Wiber.PowerShell.Handlers.Isolation;
+using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
 using Wiber.PowerShell.Pipeline;
 
@@ -64,6 +67,12 @@ namespace Wiber.PowerShell.Handlers;
 /// Adds a worker to a queue. Run it in several sessions or on several machines to share the jobs.
 /// </example>
 /// <example>
+/// <code>New-WiberQueue imports
+/// Set-Content Add-Order.ps1 'param([decimal] $Amount, $Database) $env:PGDATABASE = $Database; "imported $Amount"'
+/// Register-WiberHandler imports -FilePath ./Add-Order.ps1 -Isolated -Culture de-DE</code>
+/// Runs an existing script in a new process for each job, as Task Scheduler does. The cell 1.234 is the number 1234.
+/// </example>
+/// <example>
 /// <code>Register-WiberHandler -Problem { $_.Text | Add-Content alerts.txt }</code>
 /// Appends a line to a file for each alert. Replace Add-Content with the command that notifies you.
 /// </example>
@@ -93,14 +102,36 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
     /// <summary>
     /// Specifies a script to run for each message, with PowerShell's default preferences. Its parameters receive the payload's
-    /// properties of the same names; any other payload is its first argument. WhatIf reaches the script, or fails the
-    /// job if the script does not support it. It fails as in pwsh -File, and if it writes an error.
+    /// properties of the same names; any other payload is its first argument, but an argument line fails the job. WhatIf reaches the
+    /// script, or fails the job if the script does not support it. It fails as in pwsh -File, and if it writes an error.
     /// </summary>
     [Parameter(Mandatory = true, ParameterSetName = QueueFile)]
     [Parameter(Mandatory = true, ParameterSetName = GroupFile)]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
     public string? FilePath { get; set; }
+
+    /// <summary>
+    /// Specifies the culture, such as de-DE, of the text that the number and date parameters of -FilePath receive. By default, both the
+    /// invariant and the current culture are accepted, and text that has two readings causes a warning.
+    /// </summary>
+    [Parameter(ParameterSetName = QueueFile)]
+    [Parameter(ParameterSetName = GroupFile)]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? Culture { get; set; }
+
+    /// <summary>
+    /// Runs each attempt in a new PowerShell process, with its own environment variables and modules. A crash fails only that attempt,
+    /// and a time limit also ends a .NET call. Each attempt costs as much as Start-Job, runs the -InitializationScript, and receives
+    /// copies of the $using: variables.
+    /// </summary>
+    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = nameof(Group))]
+    [Parameter(ParameterSetName = QueueFile)]
+    [Parameter(ParameterSetName = GroupFile)]
+    public SwitchParameter Isolated { get; set; }
 
     /// <summary>
     /// Specifies the script block to run for each alert about a problem of the cluster. The alert is available as $_.
@@ -259,7 +290,19 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     /// </summary>
     [Parameter]
     [ValidateNotNull]
+    [Alias("I")] // -Isolated would make this abbreviation ambiguous.
     public ScriptBlock? InitializationScript { get; set; }
+
+    /// <summary>
+    /// Specifies the cluster's configuration file, or node addresses such as 'http://10.0.0.1:9101, http://10.0.0.2:9101'. Objects from
+    /// this module have a Config property, so a piped object selects its own cluster. Default: the connected cluster, then WIBER_CONFIG,
+    /// then cluster.toml in the current directory, then that of this machine's services.
+    /// </summary>
+    [Parameter(ValueFromPipelineByPropertyName = true)]
+    [ArgumentCompleter(typeof(ConfigCompleter))]
+    [ValidateNotNullOrEmpty]
+    [Alias("C")] // -Culture would make this abbreviation ambiguous.
+    public new string? Config { get => base.Config; set => base.Config = value; }
 
     /// <summary>
     /// Runs all handlers of the session in the foreground, and logs their output and failures to standard error. Ctrl+C, SIGTERM or a
@@ -275,6 +318,9 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     private bool IsQueue => Group.Length == 0;
 
     private bool IsDeclared => Problem is null && IsQueue && Queue is null;
+
+    private PayloadMode Payloads =>
+        AsJson ? PayloadMode.Json : IsDeclared || FilePath is not null ? PayloadMode.AsSent : PayloadMode.Text;
 
     private string GroupName => IsQueue ? Queue ?? Topic : Group;
 
@@ -326,7 +372,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
     private HandlerScript CreateScript()
     {
-        ScriptFile? file = FilePath is null ? null : new(ResolvePath(FilePath));
+        ScriptFile? file = FilePath is null ? null : new(ResolvePath(FilePath), Culture);
         bool allowsWhatIf =
             file is not null || Problem is not null || ScriptSwitches.ReadOwn(this, ScriptSwitches.WhatIf) is false;
         if (!allowsWhatIf && new ScriptSwitches(ScriptBlock.Ast, ScriptSwitches.WhatIf, this).FindCommands().FirstOrDefault() is { } name)
@@ -335,14 +381,18 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         }
 
         var source = new HandlerSource(
-            Problem ?? ScriptBlock ?? ScriptBlock.Create(""), InitializationScript, SessionState) { File = file };
+            Problem ?? ScriptBlock ?? ScriptBlock.Create(""), InitializationScript, SessionState, Isolated) { File = file };
         foreach (string warning in source.Warnings)
         {
             WriteWarning(warning);
         }
 
         TimeSpan? initializationLimit = InitializationScript is not null && TimeLimit is TimeSpan { Ticks: > 0 } limit ? limit : null;
-        return new HandlerScript(source, new RunspaceTemplate(this), allowsWhatIf, initializationLimit);
+        var template = new RunspaceTemplate(this);
+        return new HandlerScript(source, template, allowsWhatIf, initializationLimit)
+        {
+            Launcher = Isolated ? new IsolatedLauncher(source, template, Payloads) : null,
+        };
     }
 
     private GroupConsumerOptions CreateOptions(HandlerFailures failures, PendingWarning idle)
@@ -387,13 +437,12 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         GroupConsumerOptions options = CreateOptions(failures, idle);
         try
         {
-            for (int slot = 0; slot < Parallel; slot++)
+            for (int slot = 0; slot < (Isolated ? 1 : Parallel); slot++)
             {
                 Await(script.AddRunspaceAsync);
             }
 
-            var settings = new HandlerSettings(
-                IsQueue, Parallel, AsJson, (TimeSpan)ShutdownGrace, RestoresObjects: IsDeclared || FilePath is not null);
+            var settings = new HandlerSettings(IsQueue, Parallel, (TimeSpan)ShutdownGrace, Payloads);
             GroupConsumer consumer = Await(token => IsDeclared
                 ? GroupConsumer.JoinQueueAsync(client, Topic, queue => options = options with { Topics = queue.Topics, Start = queue.Start }, token)
                 : GroupConsumer.JoinAsync(client, GroupName, options, token));

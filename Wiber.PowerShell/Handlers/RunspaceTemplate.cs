@@ -5,22 +5,51 @@ using System.Management.Automation.Runspaces;
 using System.Security;
 using Wiber.Client.Processes;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Handlers.Isolation;
 using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Handlers;
 
 /// <summary>The settings that a handler's runspaces inherit from the registering session.</summary>
-internal sealed class RunspaceTemplate(ClusterCommand cmdlet)
+internal sealed class RunspaceTemplate
 {
-    private readonly string _folder = cmdlet.CurrentFolder;
-    private readonly PSDriveInfo[] _drives = [.. cmdlet.SessionState.Drive.GetAllForProvider("FileSystem")];
-    private readonly bool _isConstrained = cmdlet.SessionState.LanguageMode != PSLanguageMode.FullLanguage;
-    private readonly (CultureInfo, CultureInfo) _cultures = (CultureInfo.CurrentCulture, CultureInfo.CurrentUICulture);
-    private readonly bool _isVerbose = ScriptSwitches.ReadOwn(cmdlet, "Verbose") is true;
-    private readonly SecureString? _token = cmdlet.Token;
+    private readonly Drive[] _drives;
+    private readonly bool _isConstrained;
+    private readonly (CultureInfo Formats, CultureInfo Messages) _cultures;
+    private readonly bool _isVerbose;
+    private readonly SecureString? _token;
 
     /// <summary>It includes the token, because default parameter values do not reach modules or parallel blocks.</summary>
-    private readonly ClusterTarget _cluster = cmdlet.Target with { Token = cmdlet.Token ?? cmdlet.Target.Token };
+    private readonly ClusterTarget _cluster;
+
+    public RunspaceTemplate(ClusterCommand cmdlet)
+    {
+        Folder = cmdlet.CurrentFolder;
+        _drives =
+        [
+            .. cmdlet.SessionState.Drive.GetAllForProvider("FileSystem")
+                .Select(each => new Drive(each.Name, each.Root, each.Description ?? "")),
+        ];
+        _isConstrained = cmdlet.SessionState.LanguageMode != PSLanguageMode.FullLanguage;
+        _cultures = (CultureInfo.CurrentCulture, CultureInfo.CurrentUICulture);
+        _isVerbose = ScriptSwitches.ReadOwn(cmdlet, "Verbose") is true;
+        _cluster = cmdlet.Target with { Token = cmdlet.Token ?? cmdlet.Target.Token };
+        _token = cmdlet.Token;
+    }
+
+    /// <summary>Reads what <see cref="Write"/> wrote.</summary>
+    public RunspaceTemplate(BinaryReader reader)
+    {
+        Folder = reader.ReadString();
+        _drives = reader.ReadList(() => new Drive(reader.ReadString(), reader.ReadString(), reader.ReadString()));
+        _isConstrained = reader.ReadBoolean();
+        _cultures = (new CultureInfo(reader.ReadString()), new CultureInfo(reader.ReadString()));
+        _isVerbose = reader.ReadBoolean();
+        _cluster = TargetFrame.Read(reader);
+        _token = reader.ReadBoolean() ? _cluster.Token : null;
+    }
+
+    public string Folder { get; }
 
     /// <summary>Makes every error, including that of a program, end the script, or restores PowerShell's defaults.</summary>
     public static void StopOnErrors(PSVariableIntrinsics variables, bool stops = true)
@@ -48,7 +77,7 @@ internal sealed class RunspaceTemplate(ClusterCommand cmdlet)
 
         SessionStateProxy session = runspace.SessionStateProxy;
         AddDrives(session);
-        session.Path.SetLocation(WildcardPattern.Escape(_folder));
+        session.Path.SetLocation(WildcardPattern.Escape(Folder));
         StopOnErrors(session.PSVariable);
         session.SetVariable("VerbosePreference", _isVerbose ? ActionPreference.Continue : ActionPreference.SilentlyContinue);
         if (_token is not null)
@@ -64,14 +93,28 @@ internal sealed class RunspaceTemplate(ClusterCommand cmdlet)
         return runspace;
     }
 
+    public void Write(BinaryWriter writer)
+    {
+        writer.Write(Folder);
+        writer.WriteList(_drives, drive => Array.ForEach([drive.Name, drive.Root, drive.Description], writer.Write));
+        writer.Write(_isConstrained);
+        writer.Write(_cultures.Formats.Name);
+        writer.Write(_cultures.Messages.Name);
+        writer.Write(_isVerbose);
+        TargetFrame.Write(writer, _cluster);
+        writer.Write(_token is not null);
+    }
+
     private void AddDrives(SessionStateProxy session)
     {
         string[] existing = [.. session.Drive.GetAll().Select(drive => drive.Name)];
-        foreach (PSDriveInfo drive in _drives.ExceptBy(existing, each => each.Name, StringComparer.OrdinalIgnoreCase)
+        foreach (Drive drive in _drives.ExceptBy(existing, each => each.Name, StringComparer.OrdinalIgnoreCase)
             .Where(each => Directory.Exists(each.Root)))
         {
-            ProviderInfo provider = session.Provider.GetOne(drive.Provider.Name);
+            ProviderInfo provider = session.Provider.GetOne("FileSystem");
             session.Drive.New(new PSDriveInfo(drive.Name, provider, drive.Root, drive.Description, credential: null), "global");
         }
     }
+
+    private sealed record Drive(string Name, string Root, string Description);
 }

@@ -12,7 +12,7 @@ namespace Wiber.PowerShell.Handlers;
 /// <param name="cancellationToken">Canceled before <see cref="Stop"/> is called.</param>
 internal sealed class ScriptAttempt(object? input, CancellationToken cancellationToken)
 {
-    private const string Stopped = "the script block was stopped before it finished";
+    public const string Stopped = "the script block was stopped before it finished";
 
     /// <summary>How many frames to keep at each end of a call stack.</summary>
     private const int EndFrames = 4;
@@ -20,6 +20,7 @@ internal sealed class ScriptAttempt(object? input, CancellationToken cancellatio
     private readonly object _gate = new();
     private readonly LastText? _initializationOutput = input is null ? new() : null;
     private string? _location;
+    private string? _detail;
     private (Shell Shell, ChildProcesses Children)? _running;
     private Task? _stopping;
 
@@ -30,8 +31,8 @@ internal sealed class ScriptAttempt(object? input, CancellationToken cancellatio
     /// <summary>The output for -KeepOutput, or null.</summary>
     public KeptOutput? Kept { get; init; }
 
-    /// <summary>The module's warning about how the script is called, or null.</summary>
-    public string? Advice { get; set; }
+    /// <summary>Whether the attempt runs the script of -FilePath.</summary>
+    public bool IsFile { get; set; }
 
     /// <summary>Null until the attempt starts.</summary>
     public AttemptOutput? Output { get; set; }
@@ -40,7 +41,11 @@ internal sealed class ScriptAttempt(object? input, CancellationToken cancellatio
     public ErrorRecord? Error { get; private set; }
 
     /// <summary>The call stack of the error, and the end of an initialization's output.</summary>
-    public string Detail => $"{_location}\n{_initializationOutput}".Trim();
+    public string Detail
+    {
+        get => _detail ?? $"{_location}\n{_initializationOutput}".Trim();
+        set => _detail = value;
+    }
 
     /// <summary>A command that skipped its work because of -WhatIf, or null.</summary>
     public string? SkippedCommand { get; set; }
@@ -50,6 +55,9 @@ internal sealed class ScriptAttempt(object? input, CancellationToken cancellatio
 
     /// <summary>Whether the script has called ConvertFrom-Json.</summary>
     public bool ParsesJson { get; set; }
+
+    /// <summary>Whether the script has read its payload as text, and has not parsed it.</summary>
+    public bool ReadsText { get; set; }
 
     /// <summary>Completes with null if the attempt succeeded, otherwise with the reason. Continuations run inline.</summary>
     public TaskCompletionSource<string?> Outcome { get; } = new();
@@ -110,6 +118,10 @@ internal sealed class ScriptAttempt(object? input, CancellationToken cancellatio
         return reason;
     }
 
+    /// <summary>Returns the reason if the attempt is a script file that has written an error, or else null.</summary>
+    public string? FindWrittenError() =>
+        IsFile && Output?.FirstError is { } error ? Describe($"{error}", error.ScriptStackTrace) : null;
+
     /// <summary>Stops a canceled attempt's programs and then its pipeline, on a new thread, because programs take time to exit.</summary>
     public Task Stop()
     {
@@ -124,7 +136,9 @@ internal sealed class ScriptAttempt(object? input, CancellationToken cancellatio
                     }
                     finally
                     {
-                        shell.BeginStop(null, null);
+                        // BeginStop would wait on a foreground thread, which keeps the process alive while a .NET call is stuck.
+                        _ = Task.Factory.StartNew(
+                            shell.Stop, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
                     }
                 },
                 CancellationToken.None,

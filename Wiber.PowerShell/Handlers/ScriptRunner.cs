@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Wiber.Client.Processes;
 
 namespace Wiber.PowerShell.Handlers;
 
@@ -7,6 +8,9 @@ internal sealed class ScriptRunner : IDisposable
 {
     /// <summary>The stack size of PowerShell's own pipeline threads.</summary>
     private const int StackBytes = 10_000_000;
+
+    /// <summary>How long a stopped script block may take to end. PowerShell cannot interrupt a .NET call.</summary>
+    public static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
     private readonly BlockingCollection<ScriptAttempt> _attempts = [];
     private readonly TaskCompletionSource _closed = new();
@@ -30,7 +34,23 @@ internal sealed class ScriptRunner : IDisposable
     /// <summary>Completes when the runspace is closed.</summary>
     public Task Closed => _closed.Task;
 
-    public void Start(ScriptAttempt attempt) => _attempts.Add(attempt);
+    /// <summary>Returns when the attempt has an outcome, or is stuck after it was stopped.</summary>
+    public async Task RunOrStopAsync(ScriptAttempt attempt, CancellationToken cancellationToken)
+    {
+        _attempts.Add(attempt, CancellationToken.None);
+        Task running = attempt.Outcome.Task;
+        await running.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!running.IsCompleted)
+        {
+            await attempt.Stop().WaitAsync(ProcessTree.Notice + StopTimeout, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await running.WaitAsync(StopTimeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!running.IsCompleted)
+            {
+                _runspace?.Abandon();
+            }
+        }
+    }
 
     /// <summary>Closes the runspace once its attempt has ended. It does not wait, so the runner's thread may call it.</summary>
     public void Dispose() => _attempts.CompleteAdding();

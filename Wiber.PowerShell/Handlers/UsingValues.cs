@@ -14,6 +14,9 @@ internal sealed class UsingValues : Hashtable
     /// <summary>The parameter through which a pipeline receives the table.</summary>
     public const string Parameter = "--%";
 
+    /// <summary>The text of each captured expression, and the value of its variable.</summary>
+    public List<(string Expression, object? Value)> Captured { get; } = [];
+
     public override object? this[object key] => ((Func<object?>?)base[key])?.Invoke();
 
     /// <param name="expression">The expression. Members and indexes, as in <c>$using:table.Name</c>, are read at each use.</param>
@@ -21,6 +24,7 @@ internal sealed class UsingValues : Hashtable
     public void Capture(UsingExpressionAst expression, object? value)
     {
         string text = expression.Extent.Text;
+        Captured.Add((text, value));
         Func<object?> read = () => value;
         if (expression.SubExpression is VariableExpressionAst)
         {

@@ -30,6 +30,12 @@ internal sealed class KeptOutput
 
     public bool AcceptsRecords { get; private set; } = true;
 
+    /// <summary>Receives the text until the limit is exceeded, for a copy in another process.</summary>
+    public Action<string>? OnText { get; init; }
+
+    /// <summary>Receives each record.</summary>
+    public Action<string>? OnRecord { get; init; }
+
     private int FreeBytes => JobOutput.BytesMax - _text.WrittenCount - _chunks.WrittenCount - _records.WrittenCount;
 
     /// <exception cref="InvalidDataException">A chunk is corrupt, or exceeds <see cref="ExpandedBytesMax"/>.</exception>
@@ -48,6 +54,7 @@ internal sealed class KeptOutput
         {
             if (AcceptsText)
             {
+                OnText?.Invoke(text);
                 AcceptsText = length <= FreeBytes || (TryCompress([]) && length <= FreeBytes);
                 length = Math.Min(length, FreeBytes);
                 Utf8.FromUtf16(text, _text.GetSpan(length)[..length], out _, out int written);
@@ -61,6 +68,7 @@ internal sealed class KeptOutput
         byte[] bytes = Encoding.UTF8.GetBytes(Separator + record);
         lock (_gate)
         {
+            OnRecord?.Invoke(record);
             AcceptsRecords &= (_expandedBytes += bytes.Length) <= ExpandedBytesMax;
             if (AcceptsRecords && bytes.Length <= FreeBytes)
             {

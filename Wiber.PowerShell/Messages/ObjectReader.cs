@@ -37,6 +37,9 @@ internal static class ObjectReader
         CultureInfo culture = CultureInfo.InvariantCulture;
         return (type.ValueKind == JsonValueKind.String ? type.GetString() : null) switch
         {
+            // A sender's own converter may have written the day first, and the parser would take it for the month.
+            nameof(DateTime) or nameof(DateTimeOffset) or nameof(DateOnly) when !IsIsoDate(text) => text,
+
             // PowerShell compares dates without their time zones, so a date arrives in local time, as Get-Date returns it.
             nameof(DateTime) when DateTime.TryParse(text, culture, out DateTime time) => SentText.Attach(time, text),
             nameof(DateTimeOffset) when DateTimeOffset.TryParse(text, culture, out DateTimeOffset time) =>
@@ -54,6 +57,9 @@ internal static class ObjectReader
 
     public static bool IsPropertyName(string name) =>
         name.Length > 0 && !ReservedNames.Contains(name, StringComparer.OrdinalIgnoreCase);
+
+    private static bool IsIsoDate(string text) =>
+        text is [_, _, _, _, '-', _, _, '-', _, _] or [_, _, _, _, '-', _, _, '-', _, _, 'T' or 't' or ' ', ..];
 
     private static object?[] ReadArray(JsonElement json, JsonElement types)
     {

@@ -5,6 +5,14 @@ using Wiber.Client.Messages;
 
 namespace Wiber.PowerShell.Messages;
 
+/// <summary>Which payloads a handler receives as objects: none, all JSON, or those whose sender declared JSON.</summary>
+internal enum PayloadMode : byte
+{
+    Text,
+    Json,
+    AsSent,
+}
+
 /// <summary>Converts payloads to the values that scripts receive.</summary>
 internal static class PayloadReader
 {
@@ -31,6 +39,9 @@ internal static class PayloadReader
 
         return asJson && TryReadJson(message) is { } value ? value : message.GetText();
     }
+
+    public static object? Read(Message message, PayloadMode mode) =>
+        mode == PayloadMode.AsSent ? Restore(message) : Read(message, asJson: mode == PayloadMode.Json);
 
     /// <summary>Returns the value that was sent: JSON only if its sender declared it, and with the declared types.</summary>
     public static object? Restore(Message message)

@@ -39,9 +39,10 @@ internal sealed record BenchmarkOptions
         Instead of the workloads, it can measure cases of everyday use, each as a ratio to a baseline. --markdown then replaces only
         their section of the file.
 
-          --cases all|NAME,...       send-loop, handler, output, queue, ids, keys, ndjson, tls, follower
+          --cases all|NAME,...       send-loop, handler, output, queue, isolated, ids, keys, ndjson, tls, follower
           --lines N,...              the lines that `wiber send` gets in the case ids; the other cases use the lowest number
                                      (300000,3000000). Each higher number is measured only once
+          --jobs N                   the jobs of the case isolated (100)
           --short                    all cases in about two minutes: --cases all --seconds 1.5 --lines 300000
 
         Or it measures the performance goals, in about ten minutes. --markdown replaces only their section, too.
@@ -118,6 +119,9 @@ internal sealed record BenchmarkOptions
 
     public int CasePayloadBytes { get; init; } = 64;
 
+    /// <summary>Whether --jobs is specified.</summary>
+    public bool HasJobs { get; init; }
+
     /// <summary>The everyday cases to measure.</summary>
     public IReadOnlyList<string> Cases { get; init; } = [];
 
@@ -190,7 +194,7 @@ internal sealed record BenchmarkOptions
                 "--seconds" => options with { Duration = TimeSpan.FromSeconds(Number(name, value, 0.1, 3600)) },
                 "--warm-up" => options with { WarmUp = TimeSpan.FromSeconds(Number(name, value, 0.1, 3600)) },
                 "--messages" => options with { ReadBackMessages = (long)Number(name, value, 1, 100_000_000) },
-                "--jobs" => options with { Jobs = (long)Number(name, value, 2, 10_000_000) },
+                "--jobs" => options with { Jobs = (long)Number(name, value, 2, 10_000_000), HasJobs = true },
                 "--rate" => options with { Rate = Number(name, value, 1, 100_000) },
                 "--goal" => options.WithGoals(Choices(name, value, Goal.Ids)),
                 "--cases" => options with { Cases = value == "all" ? EverydayCase.Ids : Choices(name, value, EverydayCase.Ids) },

@@ -68,7 +68,7 @@ Describe 'A declared queue' {
         @(Get-WiberTopic "$typo*"; Get-WiberQueue "$typo*"; Get-WiberHandler) | Should -BeNullOrEmpty
     }
 
-    It 'delivers whole objects, and text as text' {
+    It 'delivers whole objects, and text as text' -Tag Isolated {
         $null = Register-WiberHandler $queue { , $_.Payload }
         $row = [pscustomobject] @{ Payload = '007'; Id = '2026-01-31T12:00:00Z'; Key = 1; Queue = 'q'; Config = 'c'; Topic = 't'; Offset = 2 }
         $sent = $row, $row, '{"a":1}', '42', '2026-01-31', 'true', 42, 1.5, $false, @(1, 'b')
@@ -201,9 +201,9 @@ Describe 'A declared queue' {
             "$Name|$Days|$Force|$($More.a)|$WhatIfPreference|$ErrorActionPreference"
         }.ToString()
         $null = Register-WiberHandler $queue -FilePath 'job [1].ps1'
-        @{ client = '$(exit 1)'; Force = 'False'; WhatIf = $true; ErrorAction = 'Ignore' }, @{ Days = '2'; Force = $true; More = @{ a = 1 } }, '-Force' |
+        @{ client = '$(exit 1)'; Force = 'False'; WhatIf = $true; ErrorAction = 'Ignore' }, @{ Days = '2'; Force = $true; More = @{ a = 1 } }, '$true' |
             Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 3>$null |
-            Should -Be '$(exit 1)|7|False||True|Continue', '|2|True|1|False|Continue', '-Force|7|False||False|Continue'
+            Should -Be '$(exit 1)|7|False||True|Continue', '|2|True|1|False|Continue', '$true|7|False||False|Continue'
         { Register-WiberHandler $queue -FilePath missing.ps1 -ErrorAction Stop } | Should -Throw '*not an existing*'
     }
 
@@ -232,7 +232,7 @@ Describe 'A declared queue' {
 }
 
 # The PowerShell host for Wine cannot run a job process, which the killed worker is.
-Describe 'Three lines' -Tag NotOnWine {
+Describe 'Three lines' -Tag NotOnWine, InProcess {
     BeforeAll {
         $cluster = Start-ScenarioCluster
         Push-Location $TestDrive

@@ -44,7 +44,7 @@ Describe 'A handler' {
         (Get-WiberMessage picky -Last 1).Offset | Should -Be 2
     }
 
-    It 'gives one poisoned message among a thousand up while the leader dies, and gets none of the others again' {
+    It 'gives one poisoned message among a thousand up while the leader dies, and gets none of the others again' -Tag InProcess {
         $done = Join-Path $TestDrive 'done'
         1..1000 | Send-WiberMessage crowd
         Register-WiberHandler crowd {
@@ -108,7 +108,7 @@ Describe 'A handler' {
         $letters | ForEach-Object { $_.Reason | Should -BeLike $reasons[$_.Payload] }
     }
 
-    It 'gives each message a new scope, and runs the one after a stopped script block once' {
+    It 'gives each message a new scope, and runs the one after a stopped script block once' -Tag InProcess {
         $seen = [Collections.Concurrent.ConcurrentQueue[string]]::new()
         1..60 | Send-WiberMessage scoped
         Register-WiberHandler scoped {
@@ -149,20 +149,20 @@ Describe 'A handler' {
         }
 
         It 'passes its own and the session''s variables to <Name>' -ForEach @(
-            @{ Name = 'parallel blocks'; Block = { $own = "$_"; 1 | ForEach-Object -Parallel { "$using:own $using:shared $using:PID" } } }
-            @{ Name = 'thread jobs'; Block = { $own = "$_"; Start-ThreadJob { "$using:own $using:shared $using:PID" } | Receive-Job -Wait } }
-            @{ Name = 'local blocks'; Block = { $own = "$_"; 1 | ForEach-Object { "$own $using:shared $using:PID" } } }
-            @{ Name = 'a local Invoke-Command'; Block = { Invoke-Command { "$args $using:shared $using:PID" } -ArgumentList "$_" } }
-            @{ Name = 'blocks that name a scope'; Block = { $own = "$_"; 1 | ForEach-Object -Parallel { "$using:own $using:global:wide $using:PID" } } }
-            @{ Name = 'blocks in variables'; Block = { $own = "$_"; $work = { "$using:own $using:shared $using:PID" }; 1 | ForEach-Object -Parallel $work } }
+            @{ Name = 'parallel blocks'; Block = { $own = "$_"; 1 | ForEach-Object -Parallel { "$using:own $using:shared $using:PSHOME" } } }
+            @{ Name = 'thread jobs'; Block = { $own = "$_"; Start-ThreadJob { "$using:own $using:shared $using:PSHOME" } | Receive-Job -Wait } }
+            @{ Name = 'local blocks'; Block = { $own = "$_"; 1 | ForEach-Object { "$own $using:shared $using:PSHOME" } } }
+            @{ Name = 'a local Invoke-Command'; Block = { Invoke-Command { "$args $using:shared $using:PSHOME" } -ArgumentList "$_" } }
+            @{ Name = 'blocks that name a scope'; Block = { $own = "$_"; 1 | ForEach-Object -Parallel { "$using:own $using:global:wide $using:PSHOME" } } }
+            @{ Name = 'blocks in variables'; Block = { $own = "$_"; $work = { "$using:own $using:shared $using:PSHOME" }; 1 | ForEach-Object -Parallel $work } }
             @{ Name = 'blocks of the session'; Block = { $own = "$_"; 1 | ForEach-Object -Parallel $using:outer } }
-            @{ Name = 'a splatted Invoke-Command'; Block = { $with = @{ Args = "$_" }; Invoke-Command { "$args $using:shared $using:PID" } @with } }
-            @{ Name = 'closures'; Block = { $own = "$_"; & { "$own $using:shared $using:PID" }.GetNewClosure() } }
-            @{ Name = 'functions'; Block = & { function Show-Message { "$_ $using:shared $using:PID" }; ${function:Show-Message} } }
+            @{ Name = 'a splatted Invoke-Command'; Block = { $with = @{ Args = "$_" }; Invoke-Command { "$args $using:shared $using:PSHOME" } @with } }
+            @{ Name = 'closures'; Block = { $own = "$_"; & { "$own $using:shared $using:PSHOME" }.GetNewClosure() } }
+            @{ Name = 'functions'; Block = & { function Show-Message { "$_ $using:shared $using:PSHOME" }; ${function:Show-Message} } }
         ) {
             $own, $shared, $global:wide = 'hidden', 'session', 'session'
-            $outer = { "$using:own $using:shared $using:PID" }
-            Get-HandlerOutput $Name $Block | Should -Be "a $shared $PID", "b $shared $PID"
+            $outer = { "$using:own $using:shared $using:PSHOME" }
+            Get-HandlerOutput $Name $Block | Should -Be "a $shared $PSHOME", "b $shared $PSHOME"
         }
 
         It 'leaves $using: to a remote Invoke-Command' {
@@ -199,7 +199,7 @@ Describe 'A handler' {
         $warnings | Should -BeLike '$using:misspelled is null*'
     }
 
-    It 'closes its runspace when it is unregistered between two messages' {
+    It 'closes its runspace when it is unregistered between two messages' -Tag InProcess {
         $state = [hashtable]::Synchronized(@{})
         1..2000 | Send-WiberMessage busy
         Register-WiberHandler busy {
@@ -214,17 +214,17 @@ Describe 'A handler' {
     }
 
     It 'leaves a message that Unregister-WiberHandler interrupts to the group, without counting an attempt' {
-        $state = [hashtable]::Synchronized(@{})
+        $started = Join-Path $TestDrive 'started'
         'long' | Send-WiberMessage interrupted
-        Register-WiberHandler interrupted { ($using:state).Started = $true; Start-Sleep 600 } -Group interrupted -Attempts 1 -ShutdownGrace 50ms | Out-Null
-        Wait-Until { $state.Started } -For 'the script block to start'
+        Register-WiberHandler interrupted { New-Item $using:started; Start-Sleep 600 } -Group interrupted -Attempts 1 -ShutdownGrace 50ms | Out-Null
+        Wait-Until { Test-Path $started } -For 'the script block to start'
         Unregister-WiberHandler interrupted
 
         (Get-WiberConsumerGroup interrupted).OldestUnfinished.Payload | Should -Be 'long'
         (Receive-WiberMessage interrupted -Group interrupted).Payload | Should -Be 'long'
     }
 
-    It 'fails an attempt at -TimeLimit, even in a .NET call, and continues' {
+    It 'fails an attempt at -TimeLimit, even in a .NET call, and continues' -Tag InProcess {
         $never = [Threading.ManualResetEventSlim]::new()
         'sleep', 'call', 'next' | Send-WiberMessage limited
         Register-WiberHandler limited {
@@ -267,7 +267,7 @@ Describe 'A handler' {
         "$warnings" | Should -BeLike '*Get-WiberDeadLetter members.dead*'
     }
 
-    It 'processes messages concurrently with -Parallel, each key in order' {
+    It 'processes messages concurrently with -Parallel, each key in order' -Tag InProcess {
         $together = [Threading.CountdownEvent]::new(3)
         $records = [Collections.Concurrent.ConcurrentQueue[object]]::new()
         0..29 | Send-WiberMessage wide -Key { $_ % 3 } -Payload { @{ number = $_ } }
@@ -298,7 +298,7 @@ Describe 'A handler' {
         (Get-WiberDeadLetter slots.dead).Payload | Should -Be 'hang'
     }
 
-    It 'keeps the output and warnings of a failed attempt, and has $PSScriptRoot' {
+    It 'keeps the output and warnings of a failed attempt, and has $PSScriptRoot' -Tag Isolated {
         'x' | Send-WiberMessage verbose
         Register-WiberHandler verbose {
             $PSScriptRoot
@@ -320,7 +320,7 @@ Describe 'A handler' {
         $handler.Warnings | Out-String | Should -Match '\[0\]@0 +first'
     }
 
-    It 'keeps a bounded amount of output, also while the script block runs' {
+    It 'keeps a bounded amount of output, also while the script block runs' -Tag InProcess {
         $release = [Threading.ManualResetEventSlim]::new()
         'x' | Send-WiberMessage chatty
         Register-WiberHandler chatty { 1..150; 'y' * 5000; $null = ($using:release).Wait(30000) } -Group chatty | Out-Null

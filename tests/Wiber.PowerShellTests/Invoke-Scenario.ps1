@@ -69,7 +69,6 @@ function Write-Block {
 }
 
 $configuration = New-PesterConfiguration
-$configuration.Run.Path = $Path
 $configuration.Run.PassThru = $true
 $configuration.Run.SkipRun = [bool] $List
 $configuration.Output.Verbosity = 'Detailed'
@@ -78,34 +77,49 @@ if ($env:WIBER_WINE) {
     $configuration.Filter.ExcludeTag = 'NotOnWine'
 }
 
-if ($Only) {
-    # Pester chooses by line, and the rows of a scenario's data share one: those that are not wanted are taken away when it has found them all.
-    # The editors' runners hook in here too.
-    $names = [Collections.Generic.HashSet[string]] [string[]] (Get-Content $Only)
-    $choose = {
-        param($Context)
-        function Select-Scenario {
-            param($Block, [string] $Prefix)
-            foreach ($item in @($Block.Order)) {
-                $name = "$Prefix$(Get-ScenarioName $item)"
-                if ($item.ItemType -eq 'Test') {
-                    if (-not $names.Contains($name)) {
-                        $null = $Block.Tests.Remove($item)
-                        $null = $Block.Order.Remove($item)
-                    }
-                }
-                else {
-                    Select-Scenario $item "${name}: "
-                }
-            }
-        }
+$names = $Only ? [Collections.Generic.HashSet[string]] [string[]] (Get-Content $Only) : $null
 
-        Select-Scenario $Context.Block
-    }
-    & (Get-Module Pester) { $script:additionalPlugins = New-PluginObject -Name Choice -ContainerDiscoveryEnd $args[0] } $choose
+# The second pass repeats the scenarios that have the tag Isolated. WIBER_ISOLATED=all adds the others of their files, except for those
+# that need a shared process, or that start their handlers in another session.
+function Test-Isolated {
+    param([object] $Test)
+    $Test.Tag -contains 'Isolated' -or ($env:WIBER_ISOLATED -eq 'all' -and
+        @($Test.Tag; $Test.Block.Tag) -notcontains 'InProcess' -and "$($Test.ScriptBlock)" -notmatch 'Invoke-PowerShell|Start-Pipeline')
 }
 
-foreach ($container in (Invoke-Pester -Configuration $configuration).Containers) {
-    $file = $container.Item.FullName
-    Write-Block $container
+# Pester chooses by line, and the rows of a scenario's data share one: those that are not wanted are taken away when it has found them all.
+# The editors' runners hook in here too.
+$choose = {
+    param($Context)
+    function Select-Scenario {
+        param($Block, [string] $Prefix)
+        foreach ($item in @($Block.Order)) {
+            $name = "$Prefix$(Get-ScenarioName $item)"
+            if ($item.ItemType -ne 'Test') {
+                Select-Scenario $item "${name}: "
+            }
+            elseif (($Only -and -not $names.Contains($name)) -or ($passPrefix -and -not (Test-Isolated $item))) {
+                $null = $Block.Tests.Remove($item)
+                $null = $Block.Order.Remove($item)
+            }
+        }
+    }
+
+    Select-Scenario $Context.Block $passPrefix
+}
+& (Get-Module Pester) { $script:additionalPlugins = New-PluginObject -Name Choice -ContainerDiscoveryEnd $args[0] } $choose
+
+foreach ($passPrefix in '', 'With -Isolated: ') {
+    if ($passPrefix) {
+        $global:PSDefaultParameterValues['Register-WiberHandler:Isolated'] = $true
+    }
+
+    $files = $passPrefix ? (Select-String -Pattern '-Tag Isolated' -LiteralPath $Path -List).Path : $Path
+    if ($files) {
+        $configuration.Run.Path = [string[]] $files
+        foreach ($container in (Invoke-Pester -Configuration $configuration).Containers) {
+            $file = $container.Item.FullName
+            Write-Block $container $passPrefix
+        }
+    }
 }

@@ -38,7 +38,7 @@ AfterAll {
 }
 
 Describe 'Kept output' {
-    It 'has the objects as they were written, and the other streams in order' {
+    It 'has the objects as they were written, and the other streams in order' -Tag Isolated {
         $row, $warning, $pair, $shown, $text = Invoke-Job {
             $row = [pscustomobject] @{ Day = [datetime] '2026-03-04'; Sizes = @{ Small = 1L } }
             $row
@@ -240,13 +240,13 @@ Describe 'The record of a job' {
         Get-WiberJob kept -Before 1h | Should -BeNullOrEmpty
     }
 
-    It 'shows the progress of a running job' {
+    It 'shows the progress of a running job' -Tag Isolated {
         $sent = Send-WiberMessage plain 'Write-Progress Copying a.txt -PercentComplete 40; Start-Sleep 600' -PassThru
         try { Wait-Until { ($sent | Get-WiberJob plain).Progress -eq '40% Copying: a.txt' } -For 'the progress' }
         finally { $null = $sent | Stop-WiberJob plain -PassThru | Wait-WiberJob -Timeout 60 }
     }
 
-    It 'is dead after a permanent failure, in a handler and in a pipeline' {
+    It 'is dead after a permanent failure, in a handler and in a pipeline' -Tag Isolated {
         $sent = 1..3 | Send-WiberMessage denied -PassThru
         Receive-WiberMessage denied -Queue denied -MaxMessages 1 | Deny-WiberMessage -Reason first
         Receive-WiberMessage denied -Queue denied -MaxMessages 1 -ManualCommit | ForEach-Object { $_.FailPermanently('second') }

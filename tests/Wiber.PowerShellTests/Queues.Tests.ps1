@@ -50,7 +50,7 @@ Describe 'Receive-WiberMessage -Queue' {
 }
 
 Describe 'Register-WiberHandler' {
-    It 'shares one partition between handlers with -Queue and -Parallel' {
+    It 'shares one partition between handlers with -Queue and -Parallel' -Tag InProcess {
         # No job can finish until three run at once.
         $arrived = [System.Threading.CountdownEvent]::new(3)
         $job = { $null = ($using:arrived).Signal(); if (-not ($using:arrived).Wait(30000)) { throw 'alone' } }
@@ -211,7 +211,7 @@ Describe 'A loop over received messages' {
 }
 
 Describe 'Wait-WiberConsumerGroup' {
-    It 'waits until the messages of a <_> are committed or dead-lettered' -ForEach 'Group', 'Queue' {
+    It 'waits until the messages of a <_> are committed or dead-lettered' -Tag InProcess -ForEach 'Group', 'Queue' {
         $name = "awaited-$_"
         $consumers = @{ $_ = $name }
         $release = [Threading.ManualResetEventSlim]::new()
@@ -253,12 +253,12 @@ Describe 'Import-Module -Force' {
 }
 
 Describe 'A job' {
-    It 'is postponed without using an attempt, retried now, and cancelled while it runs' {
-        $runs = [Collections.Concurrent.ConcurrentQueue[int]]::new()
+    It 'is postponed without using an attempt, retried now, and cancelled while it runs' -Tag Isolated {
+        $runs = Join-Path $TestDrive 'runs'
         Set-WiberConsumerGroup steered -MaxRunning 2
         Register-WiberHandler steered -Queue steered -SessionTimeout 2m {
-            ($using:runs).Enqueue($_.Attempt)
-            if (($using:runs).Count -eq 1) { return $_.Postpone('1h') }
+            Add-Content $using:runs $_.Attempt
+            if (@(Get-Content $using:runs).Count -eq 1) { return $_.Postpone('1h') }
             Start-Sleep 600
         } | Out-Null
         $sent = Send-WiberMessage steered x -Key k -PassThru
@@ -269,10 +269,10 @@ Describe 'A job' {
         $sent | Stop-WiberJob steered -WhatIf
 
         Get-WiberJob steered -Key k | Restart-WiberJob
-        Wait-Until { $runs.Count -eq 2 } -For 'the second run'
+        Wait-Until { @(Get-Content $runs -ErrorAction Ignore).Count -eq 2 } -For 'the second run'
         ($sent | Stop-WiberJob steered -PassThru | Wait-WiberJob -Timeout 60).State | Should -Be Cancelled
 
-        $runs | Should -Be 1, 1
+        Get-Content $runs | Should -Be 1, 1
         { $sent | Restart-WiberJob steered -ErrorAction Stop } | Should -Throw -ErrorId 'JobEnded*'
         $queue = Get-WiberConsumerGroup steered
         $queue.Done, $queue.Cancelled, $queue.MaxRunning, $queue.Members[0].SessionTimeoutMs | Should -Be 0, 1, 2, 120000
@@ -372,7 +372,7 @@ Describe 'A job' {
         $jobs[1].LastError | Should -BeLike "exit code 4*called.ps1: line 2`n*: line $($block.StartPosition.StartLine + 2)"
     }
 
-    It 'notifies its program before the kill, and does not continue after it' -Skip:$IsWindows {
+    It 'notifies its program before the kill, and does not continue after it' -Tag Isolated -Skip:$IsWindows {
         $file = Join-Path $TestDrive 'notified'
         Register-WiberHandler notified -Queue notified -ShutdownGrace 0 {
             try {

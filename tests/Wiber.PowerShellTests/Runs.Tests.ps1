@@ -25,10 +25,10 @@ Describe 'A run' {
         Stop-ScenarioCluster $cluster
     }
 
-    It 'begins in a script file, whose output only counts the children' {
+    It 'begins in a script file, whose output only counts the children' -Tag Isolated {
         Set-Content split.ps1 "1..500 | Start-WiberJob $rows -Parent `$WiberMessage"
         $null = Register-WiberHandler $split -FilePath ./split.ps1
-        $null = Register-WiberHandler $rows -Parallel 4 { }
+        $null = Register-WiberHandler $rows -Parallel 4 -Isolated:$false { }
         $job = Start-WiberJob $split
 
         "$($job | Wait-WiberJob -WholeRun)" | Should -Be '501 done'
@@ -61,7 +61,7 @@ Describe 'A run' {
         $summary | Should -Not -Exist
     }
 
-    It 'rejects the children of an attempt that has ended' {
+    It 'rejects the children of an attempt that has ended' -Tag InProcess {
         $kept = [Collections.Concurrent.ConcurrentQueue[object]]::new()
         $null = Register-WiberHandler $split { ($using:kept).Enqueue($_) }
         $null = Start-WiberJob $split | Wait-WiberJob
@@ -104,7 +104,7 @@ Describe 'The guide to nightly jobs' {
         Stop-ScenarioCluster $cluster
     }
 
-    It 'reports three bad rows of 2,000 once, although the leader and a worker are killed' {
+    It 'reports three bad rows of 2,000 once, although the leader and a worker are killed' -Tag InProcess {
         function Get-Alert { @(Get-Content alerts -ErrorAction Ignore) -match 'import' }
 
         Set-Content workers.ps1 $workers

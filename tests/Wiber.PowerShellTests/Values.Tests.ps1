@@ -104,7 +104,7 @@ Describe 'A job' {
         Get-WiberHandler | Unregister-WiberHandler
     }
 
-    It 'keeps the type of <Expected>, alone and in an array' -ForEach @(
+    It 'keeps the type of <Expected>, alone and in an array' -Tag InProcess -ForEach @(
         @{ Value = [datetime] '2020-01-02 03:04:05.678'; Expected = 'DateTime' }
         @{ Value = [datetimeoffset] '2020-01-02T03:04:05+02:00'; Expected = 'DateTimeOffset' }
         @{ Value = [dateonly] '2020-01-02'; Expected = 'DateOnly' }
@@ -125,7 +125,7 @@ Describe 'A job' {
             Should -Be '2020-01-02T00:00:00', '2020-01-02T00:00:00 2020', '01', '@{Day=2020-01-02T00:00:00}'
     }
 
-    It 'converts its values as PowerShell converted their text' {
+    It 'converts its values as PowerShell converted their text' -Tag Isolated {
         $null = Register-WiberHandler $queue {
             $sent = $_.Payload
             $sent.Dates | ForEach-Object { ([datetime] $_).Ticks -eq ([datetime] $_.ToString()).Ticks; (Get-Date) -gt $_ }
@@ -143,6 +143,7 @@ Describe 'A job' {
         @{ Block = { $day = $_.Payload.Day; $same = $day; [datetime]::Parse($same) }; Warnings = 1 }
         @{ Block = { Join-Path reports $_.Payload.Day }; Warnings = 1 }
         @{ Block = { 'from ' + ($_.Payload.Day) }; Warnings = 1 }
+        @{ Block = { $_.Payload.Day -split 'T'; $_.Payload.Day -replace 'T'; $_.Payload.Day -like '2*' }; Warnings = 0 }
         @{ Block = { $day = $_.Payload.Day; $day = $day; $day + [timespan] '1' }; Warnings = 0 }
         @{ Block = { "$($_.Payload.Name) $($_.Payload.Day.Year) $($_.Payload.Day.ToString())" }; Warnings = 0 }
     ) {
@@ -173,7 +174,7 @@ Describe 'A job' {
             Should -Be '2020-01-02T00:00:00 03:04:00'
     }
 
-    It 'passes a hashtable that also works like an object' {
+    It 'passes a hashtable that also works like an object' -Tag Isolated {
         $null = Register-WiberHandler $queue {
             $table = $_.Payload
             $table['z'], $table.Z, $table.ContainsKey('A'), $table.Count, "$($table.Keys)", "$($table.psobject.Properties.Name)", "$table" -join '|'
@@ -190,6 +191,12 @@ Describe 'A job' {
         $null = Register-WiberHandler $queue { $_.Payload.a }
         Send-WiberMessage $queue @{ a = 'text' } -Headers @{ 'wiber-types' = $_ } -PassThru | Receive-WiberJob $queue -Wait -Timeout 60 |
             Should -Be text
+    }
+
+    It 'reads a <_> only from ISO 8601' -ForEach 'DateTime', 'DateTimeOffset', 'DateOnly' {
+        $null = Register-WiberHandler $queue { $_.Payload.a.ForEach({ $_.GetType().Name }) }
+        Send-WiberMessage $queue @{ a = '04.03.2026', '03/04/2026', '2026-03-04' } -Headers @{ 'wiber-types' = "{`"a`":[`"$_`"]}" } -PassThru |
+            Receive-WiberJob $queue -Wait -Timeout 60 | Should -Be String, String, $_
     }
 
     It 'keeps the dates of a long list in which some are missing' {

@@ -27,7 +27,7 @@ Describe 'A worker' {
         Get-WiberHandler | Unregister-WiberHandler
     }
 
-    It 'runs its initialization once in each runspace' {
+    It 'runs its initialization once in each runspace' -Tag InProcess {
         $prefix = 'job'
         Register-WiberHandler @from -Parallel 2 -Attempts 1 { Write-Verbose "$(Get-Label)$separator$_" } -InitializationScript {
             function Get-Label { $using:prefix }
@@ -38,18 +38,18 @@ Describe 'A worker' {
         Receive-Output | Should -Be 'init', 'init', 'job-1', 'job-2', 'job-3', 'job-4'
     }
 
-    It 'keeps global and script variables, and inherits -Verbose' {
+    It 'keeps global and script variables, and inherits -Verbose' -Tag InProcess {
         Register-WiberHandler @from -Attempts 1 -Verbose 4>$null { Write-Verbose "$((++$global:a))$((++$script:b))" }
         (Receive-Output) -match '^\d+$' | Should -Be 11, 22, 33, 44
     }
 
-    It 'does not join its queue after the initialization <_>' -ForEach { throw 'no login' }, { exit 2 }, { Import-Module ./missing.psm1 } {
+    It 'does not join its queue after the initialization <_>' -Tag Isolated -ForEach { throw 'no login' }, { exit 2 }, { Import-Module ./missing.psm1 } {
         $script = $_
         { Register-WiberHandler @from { } -InitializationScript $script } | Should -Throw -ErrorId 'InitializationFailed*'
         Get-WiberConsumerGroup "$name*" | Should -BeNullOrEmpty
     }
 
-    It 'ends without failing a job if a replacement runspace cannot be initialized' {
+    It 'ends without failing a job if a replacement runspace cannot be initialized' -Tag InProcess {
         $state = @{ Release = [Threading.ManualResetEventSlim]::new() }
         Register-WiberHandler @from -Attempts 1 -TimeLimit 1s { ($using:state).Release.Wait() } -InitializationScript {
             if (($using:state).Logins++) { throw 'expired' }
@@ -60,7 +60,7 @@ Describe 'A worker' {
         Receive-WiberMessage @from | Should -HaveCount 4
     }
 
-    It 'ends without failing a job if the initialization of a replacement runspace hangs' {
+    It 'ends without failing a job if the initialization of a replacement runspace hangs' -Tag InProcess {
         $state = @{ Release = [Threading.ManualResetEventSlim]::new() }
         Register-WiberHandler @from -Attempts 1 -TimeLimit 1s { ($using:state).Release.Wait() } -InitializationScript {
             if (($using:state).Logins++) { ($using:state).Release.Wait() }
@@ -71,7 +71,7 @@ Describe 'A worker' {
         Receive-WiberMessage @from | Should -HaveCount 4
     }
 
-    It 'runs passed script blocks in its own runspace, with the variables that they name' {
+    It 'runs passed script blocks in its own runspace, with the variables that they name' -Tag InProcess {
         $folder = 'accounts'
         function Get-Place([string] $Login) { "$folder/$Login $origin" }
         filter Get-Piped { "$folder/$_ $origin" }
@@ -93,20 +93,20 @@ Describe 'A worker' {
         $table.IsShared | Should -BeTrue
     }
 
-    It 'runs a block in a reference, a variable or a member of any object in its own runspace' {
+    It 'runs a block in a reference, a variable or a member of any object in its own runspace' -Tag InProcess {
         $origin, $block = 'session', { $origin }
         $holders = ([ref] { $origin }), [psvariable]::new('work', $block), ([object]::new() | Add-Member Value $block -PassThru)
         Register-WiberHandler @from -Attempts 1 { $origin = 'handler'; foreach ($holder in $using:holders) { & $holder.Value } }
         Receive-Output | Should -Be (@('handler') * 12)
     }
 
-    It 'rejects a block in <_>' -ForEach '[Collections.Generic.HashSet[object]] @({ })', '[Tuple]::Create(1, { })', '[ValueTuple]::Create(1, { })',
+    It 'rejects a block in <_>' -Tag InProcess -ForEach '[Collections.Generic.HashSet[object]] @({ })', '[Tuple]::Create(1, { })', '[ValueTuple]::Create(1, { })',
         '[psvariable]::new("work", { }, "ReadOnly")' {
         $holder = Invoke-Expression "@{ Work = $_ }"
         { Register-WiberHandler @from { $using:holder } -ErrorAction Stop } | Should -Throw '$using:holder has a script block*'
     }
 
-    It 'rejects a closure, and warns of the methods of a class' {
+    It 'rejects a closure, and warns of the methods of a class' -Tag InProcess {
         $closure = @{ Work = { 1 }.GetNewClosure() }
         { Register-WiberHandler @from { $using:closure } -ErrorAction Stop } | Should -Throw '$using:closure has a script block*'
         class Account { [void] Save() { } }

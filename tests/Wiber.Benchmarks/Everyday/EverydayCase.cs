@@ -14,8 +14,10 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
     private const int FewJobs = 3_000;
     private const int ManyJobs = 100_000;
     private const int SingleJobs = 300;
+    private const int ProcessJobs = 100;
 
-    public static readonly string[] Ids = ["send-loop", "handler", "output", "queue", "ids", "keys", "ndjson", "tls", "follower"];
+    public static readonly string[] Ids =
+        ["send-loop", "handler", "output", "queue", "isolated", "ids", "keys", "ndjson", "tls", "follower"];
 
     public string GoalText => Goal is null ? "none" : $"{(Measured.IsLatency ? "at most" : "at least")} {Goal:0.##}";
 
@@ -49,6 +51,7 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
             Obstacle = ModuleLoad.BaselineObstacle,
         };
         CaseSide rows = Rows(FewJobs, isBaseline: false);
+        long processes = options.HasJobs ? options.Jobs : ProcessJobs;
         EverydayCase[] all =
         [
             new("send-loop", loop, one, 0.7),
@@ -65,6 +68,13 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
                 6),
             new("queue", Single(isBaseline: false), OfBaseline(Single(isBaseline: true)), 1.0 / 3),
             new("queue", Rows(ManyJobs, isBaseline: false) with { RunsOnce = true }, rows, 1),
+            new(
+                "isolated",
+                Script(
+                    $"{processes:N0} empty jobs with `-Isolated`",
+                    (cluster, token) => module.RunIsolatedAsync(cluster, processes, token)),
+                Script("`Start-Job`, four at a time", (cluster, token) => module.RunStartJobAsync(cluster, processes, token)),
+                1),
             new("ids", ids, plain, 0.7),
             .. options.Lines.Except([fewest]).Select(
                 count => new EverydayCase("ids", SendIds(count) with { RunsOnce = true }, ids, 0.7)),

@@ -110,6 +110,37 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
         return RunAsync(cluster, Module, script, stored: 0, cancellationToken);
     }
 
+    /// <summary>Runs empty jobs in four processes at a time, and fails if a process is left.</summary>
+    public Task<double> RunIsolatedAsync(WiberCluster cluster, long count, CancellationToken cancellationToken)
+    {
+        string script = $$"""
+            $null = New-WiberQueue empty -Attempts 1
+            $null = Register-WiberHandler empty -Isolated -Parallel 4 { }
+            $clock = [Diagnostics.Stopwatch]::StartNew()
+            1..{{count}} | Start-WiberJob empty | Receive-WiberJob -Wait
+            {{count}} / $clock.Elapsed.TotalSeconds
+            $left = @(Get-Process (Get-Process -Id $PID).Name | Where-Object { $_.Parent.Id -eq $PID })
+            if ($left) { throw "$($left.Count) processes are left" }
+            Unregister-WiberHandler empty
+            """;
+        return RunAsync(cluster, Module, script, stored: 0, cancellationToken);
+    }
+
+    public Task<double> RunStartJobAsync(WiberCluster cluster, long count, CancellationToken cancellationToken)
+    {
+        string script = $$"""
+            Start-Job { } | Receive-Job -Wait -AutoRemoveJob
+            $clock = [Diagnostics.Stopwatch]::StartNew()
+            foreach ($i in 1..{{count}}) {
+                if (@(Get-Job).Count -eq 4) { Get-Job | Wait-Job -Any | Receive-Job -Wait -AutoRemoveJob }
+                $null = Start-Job { }
+            }
+            Get-Job | Receive-Job -Wait -AutoRemoveJob
+            {{count}} / $clock.Elapsed.TotalSeconds
+            """;
+        return RunAsync(cluster, Module, script, stored: 0, cancellationToken);
+    }
+
     /// <summary>Runs one job after another, and returns the median milliseconds from the start to the received output.</summary>
     public Task<double> TimeJobsAsync(WiberCluster cluster, int count, bool isBaseline, CancellationToken cancellationToken)
     {

@@ -1,13 +1,17 @@
 using System.Collections;
+using System.Globalization;
 using System.Management.Automation;
 using System.Management.Automation.Language;
+using System.Text.RegularExpressions;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Handlers.Isolation;
 using Wiber.PowerShell.Messages;
 using Shell = System.Management.Automation.PowerShell;
 
-namespace Wiber.PowerShell.Handlers;
+namespace Wiber.PowerShell.Handlers.Binding;
 
 /// <summary>The script of -FilePath, whose parameters receive the payload. PowerShell loads the file for each message.</summary>
 internal sealed class ScriptFile
@@ -16,44 +20,89 @@ internal sealed class ScriptFile
     public const string MessageVariable = "WiberMessage";
 
     private const int ReportedNamesMax = 10;
-    private const int LettersPerTypo = 8;
+    private const int ReportedNameCharsMax = 80;
+    private const int LettersPerTypo = 6;
 
     private readonly string _path;
+    private readonly CultureInfo? _culture;
 
-    /// <exception cref="CommandException">The path is not that of a script.</exception>
-    public ScriptFile(string path) => _path = File.Exists(path) && path.EndsWith(".ps1", StringComparison.OrdinalIgnoreCase)
-        ? path
-        : throw CommandException.InvalidArgument($"-FilePath {path} is not an existing .ps1 file", "Check the path.", path);
+    /// <param name="path">The script.</param>
+    /// <param name="culture">The name of the cells' culture, or null.</param>
+    /// <exception cref="CommandException">The path is not that of a script, or the culture does not exist.</exception>
+    public ScriptFile(string path, string? culture)
+    {
+        _path = File.Exists(path) && path.EndsWith(".ps1", StringComparison.OrdinalIgnoreCase)
+            ? path
+            : throw CommandException.InvalidArgument($"-FilePath {path} is not an existing .ps1 file", "Check the path.", path);
+        try
+        {
+            _culture = culture is null ? null : CultureInfo.GetCultureInfo(culture, predefinedOnly: true);
+        }
+        catch (CultureNotFoundException)
+        {
+            throw CommandException.InvalidArgument(
+                $"-Culture {culture} is not a culture of this machine; expected a name such as de-DE",
+                "See Get-Culture -ListAvailable.",
+                culture);
+        }
+    }
+
+    /// <summary>Reads what <see cref="Write"/> wrote.</summary>
+    public ScriptFile(BinaryReader reader) =>
+        (_path, _culture) = (reader.ReadString(), reader.ReadOptional() is { } name ? CultureInfo.GetCultureInfo(name) : null);
 
     private string Name => Path.GetFileName(_path);
 
+    public void Write(BinaryWriter writer)
+    {
+        writer.Write(_path);
+        writer.WriteOptional(_culture?.Name);
+    }
+
     /// <summary>Adds the call of the script to a pipeline.</summary>
-    /// <returns>A warning about arguments that the script does not receive, or null.</returns>
+    /// <returns>The warnings about arguments that the script may not receive as they were meant.</returns>
     /// <exception cref="MessageFailedException">
-    /// The script would run with its defaults, or for real instead of as a dry run.
+    /// The script would run with its defaults, with a wrong number, or for real instead of as a dry run.
     /// </exception>
-    public string? AddCall(Shell shell, SessionState session, object? payload)
+    public List<string> AddCall(Shell shell, SessionState session, object? payload)
     {
         shell.AddCommand(_path, useLocalScope: true);
-        if (ToTable(payload) is not { } properties)
+        var cells = new CellReader(_culture);
+        string? warning = payload is null or "" ? null
+            : ToTable(payload) is { } properties ? AddParameters(shell, Load(session), payload, properties, cells)
+            : AddArgument(shell, new CommandMetadata(Load(session)), payload, cells);
+        return warning is null ? cells.Warnings : [warning, .. cells.Warnings];
+    }
+
+    private string? AddArgument(Shell shell, CommandMetadata script, object payload, CellReader cells)
+    {
+        if (payload is string json && json.Contains("\"WhatIf\"", StringComparison.OrdinalIgnoreCase)
+            && json.TrimStart().StartsWith('{') && script.SupportsShouldProcess)
         {
-            if (payload is string json && json.Contains("\"WhatIf\"", StringComparison.OrdinalIgnoreCase)
-                && json.TrimStart().StartsWith('{') && new CommandMetadata(Load(session)).SupportsShouldProcess)
-            {
-                throw new MessageFailedException(
-                    $"the payload is text, so its WhatIf cannot reach {Name}, which did not run; send it as application/json");
-            }
-
-            if (payload is not (null or ""))
-            {
-                shell.AddArgument(payload);
-            }
-
-            return null;
+            throw new MessageFailedException(
+                $"the payload is text, so its WhatIf cannot reach {Name}, which did not run; send it as application/json");
         }
 
-        ExternalScriptInfo script = Load(session);
+        const string Remedy = "send the arguments as a hashtable, such as @{ Name = 'value'; Switch = $true }, or as a JSON object";
+        string text = payload is object?[] items ? string.Join(' ', items.OfType<string>()) : payload as string ?? "";
+        string? named = ArgumentLine.FindParameter(text, script, out bool isLine);
+        if (named is not null && isLine)
+        {
+            throw new MessageFailedException(
+                $"the payload is an argument line, whose -{named} cannot reach {Name}, which did not run; {Remedy}");
+        }
 
+        ParameterMetadata? first = script.Parameters.Values.Where(each => PositionOf(each) >= 0).MinBy(PositionOf);
+        shell.AddArgument(first is null ? payload : cells.Read(first.Name, payload, first.ParameterType));
+        return named is null
+            ? null
+            : $"{Name} receives the whole payload as its first argument, including -{named}. To set that parameter, {Remedy}.";
+
+        static int PositionOf(ParameterMetadata parameter) => parameter.ParameterSets.Values.Max(each => (int?)each.Position) ?? -1;
+    }
+
+    private string? AddParameters(Shell shell, ExternalScriptInfo script, object payload, IDictionary properties, CellReader cells)
+    {
         // The metadata omits common parameters, so a payload cannot set -ErrorAction.
         var metadata = new CommandMetadata(script);
         var unused = new HashSet<string>(properties.Keys.Cast<string>(), StringComparer.OrdinalIgnoreCase);
@@ -67,7 +116,8 @@ internal sealed class ScriptFile
             }
             else if (!KeepsDefault(properties[name], parameter, script, isRow: payload is not IDictionary))
             {
-                shell.AddParameter(parameter.Name, Convert(properties[name], parameter.ParameterType));
+                shell.AddParameter(
+                    parameter.Name, cells.Read(name, Convert(properties[name], parameter.ParameterType), parameter.ParameterType));
                 dateWarning ??= parameter.ParameterType == typeof(object)
                     && properties[name] is PSObject { BaseObject: DateTime or DateTimeOffset or DateOnly }
                         ? DatesAsText.DescribeParameter(script.ScriptBlock.Ast, parameter.Name)
@@ -86,15 +136,27 @@ internal sealed class ScriptFile
         if (unused.Count > 0 && unbound.Count > 0 && unbound.Count == metadata.Parameters.Count)
         {
             throw new MessageFailedException(
-                $"no property of the payload matches a parameter of {Name}: {string.Join(", ", unbound)}");
+                $"no property of the payload matches a parameter of {Name}: {string.Join(", ", unbound)}; the payload has "
+                + List(unused, name => $"'{name}'"));
         }
 
         // A hashtable is a list of arguments. A row has further columns, so only one that resembles a parameter is a mistake.
-        bool IsMistake(string name) =>
-            payload is IDictionary || unbound.Exists(known => Spelling.Resembles(name, known, known.Length / LettersPerTypo));
-
-        return metadata.Parameters.Count == 0 ? null : Describe([.. unused.Where(IsMistake)], unbound) ?? dateWarning;
+        return metadata.Parameters.Count == 0
+            ? null
+            : Describe([.. unused.Where(name => payload is IDictionary || FindResembled(name, unbound) is not null)], unbound)
+                ?? dateWarning;
     }
+
+    /// <summary>Returns the parameter that a column's name, or its first words, spell with at most a typo, as in "Amount (EUR)".</summary>
+    private static string? FindResembled(string column, List<string> parameters) => parameters.Find(known =>
+        Spelling.Resembles(column, known, known.Length / LettersPerTypo)
+        || Regex.Matches(JobError.TakeStart(column, ReportedNameCharsMax), @"[^\p{L}\p{N}]")
+            .Any(gap => Spelling.Resembles(column[..gap.Index], known)));
+
+    private static string List(IReadOnlyCollection<string> names, Func<string, string> describe) =>
+        string.Join(", ", names.Order(StringComparer.Ordinal).Take(ReportedNamesMax).Select(
+            name => describe(JobError.TakeStart(name, ReportedNameCharsMax))))
+        + (names.Count > ReportedNamesMax ? $" and {names.Count - ReportedNamesMax} more" : "");
 
     private static IDictionary? ToTable(object? value) => value is PSObject { BaseObject: PSCustomObject } custom
         ? new Hashtable(custom.Properties.ToDictionary(each => each.Name, each => each.Value), StringComparer.OrdinalIgnoreCase)
@@ -162,6 +224,7 @@ internal sealed class ScriptFile
     private string? Describe(string[] dropped, List<string> unbound) => dropped.Length == 0
         ? null
         : $"{Name} runs without these arguments, because they match none of its own parameters: "
-            + string.Join(", ", dropped.Order(StringComparer.Ordinal).Take(ReportedNamesMax).Select(
-                name => Spelling.FindNearest(name, unbound) is { } nearest ? $"{name} (did you mean {nearest}?)" : name));
+            + List(dropped, name => (FindResembled(name, unbound) ?? Spelling.FindNearest(name, unbound)) is { } nearest
+                ? $"{name} (did you mean {nearest}?)"
+                : name);
 }

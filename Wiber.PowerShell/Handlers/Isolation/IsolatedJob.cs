@@ -1,0 +1,95 @@
+using System.Text.Json;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
+using Wiber.Client.Processes;
+using Wiber.PowerShell.Messages;
+
+namespace Wiber.PowerShell.Handlers.Isolation;
+
+/// <summary>The job of an isolated process. It forwards the script's requests to the worker, which holds the lease.</summary>
+internal sealed class IsolatedJob : IRunningJob
+{
+    private readonly Reporter _report;
+
+    private IsolatedJob(string queue, BinaryReader reader, Reporter report)
+    {
+        (Queue, Lease, KeepsOutput, _report) = (queue, reader.ReadInt64(), reader.ReadBoolean(), report);
+        Run = reader.ReadOptional() is { } run ? JsonSerializer.Deserialize(run, WiberJsonContext.Default.RunSummary) : null;
+    }
+
+    public string Queue { get; }
+
+    public long Lease { get; }
+
+    public RunSummary? Run { get; }
+
+    public TimeSpan? Postponement { get; private set; }
+
+    public string? PermanentError { get; private set; }
+
+    public bool KeepsOutput { get; }
+
+    /// <summary>The worker enforces it.</summary>
+    public TimeSpan? PolicyTimeLimit => null;
+
+    public TimeSpan StopNotice { get; set; } = ProcessTree.Notice;
+
+    /// <summary>Writes a message and its job, for <see cref="ReadMessage"/>.</summary>
+    public static void WriteMessage(BinaryWriter writer, WiberGroupMessage message)
+    {
+        Message stored = message.Stored;
+
+        // In a new process, the JSON serializer takes a tenth of an empty attempt's CPU time.
+        writer.WriteOptional(stored.Frame is null ? JsonSerializer.Serialize(stored, WiberJsonContext.Default.Message) : null);
+        if (stored.Frame is { } frame)
+        {
+            writer.Write(stored.Topic);
+            writer.Write(stored.Partition);
+            writer.Write(stored.Offset);
+            writer.WriteBytes(frame);
+        }
+
+        writer.Write(stored.Attempt);
+        writer.WriteOptional(stored.Job?.Queue);
+        if (stored.Job is { } job)
+        {
+            writer.Write(job.Lease);
+            writer.Write(job.KeepsOutput);
+            writer.WriteOptional(job.Run is { } run ? JsonSerializer.Serialize(run, WiberJsonContext.Default.RunSummary) : null);
+        }
+
+        writer.Write(message.Config);
+        writer.Write(message.Group);
+        writer.Write(message.Member);
+    }
+
+    public static WiberGroupMessage ReadMessage(BinaryReader reader, PayloadMode mode, Reporter report)
+    {
+        Message stored = reader.ReadOptional() is { } json
+            ? JsonSerializer.Deserialize(json, WiberJsonContext.Default.Message)!
+            : new Message(reader.ReadString(), reader.ReadInt32(), reader.ReadInt64(), new EncodedMessage(reader.ReadBytes()));
+        stored.Attempt = reader.ReadInt32();
+        stored.Origin = reader.ReadOptional() is { } queue ? new IsolatedJob(queue, reader, report) : null;
+        return new WiberGroupMessage(
+            stored, PayloadReader.Read(stored, mode), reader.ReadString(), reader.ReadString(), reader.ReadString(), commit: null);
+    }
+
+    public void Postpone(TimeSpan delay) => _report(ReportKind.Postponement, $"{Postponement = RunningJob.RequirePostponement(delay):c}");
+
+    public void FailPermanently(string reason)
+    {
+        ArgumentNullException.ThrowIfNull(reason);
+        _report(ReportKind.PermanentError, PermanentError = reason);
+    }
+
+    public void Print(ReadOnlySpan<char> text) => _report(ReportKind.Print, text.ToString());
+
+    public void SetProgress(string? text) => _report(ReportKind.Progress, text);
+
+    public void SetOutput(OutgoingMessage output, bool isTruncated) => throw WorkerStoresOutput();
+
+    public Task StoreOutputAsync(OutgoingMessage output, CancellationToken cancellationToken) => throw WorkerStoresOutput();
+
+    private static NotSupportedException WorkerStoresOutput() => new("the worker stores the output of an isolated process");
+}

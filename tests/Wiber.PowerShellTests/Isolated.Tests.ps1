@@ -1,0 +1,155 @@
+# What only -Isolated does. Invoke-Scenario.ps1 repeats the scenarios that both kinds of handlers share.
+
+BeforeAll {
+    Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
+    $cluster = Start-ScenarioCluster -Nodes 1
+    $connect = "Import-Module '$(Get-ModulePath)'; Connect-WiberCluster -Config '$($cluster.Config)';"
+    Push-Location $TestDrive
+
+    # A process that has exited, but is not yet reaped, has no working directory.
+    function Wait-Exit {
+        param([int[]] $Id)
+        Wait-Until { -not $Id.Where({ $IsLinux ? [IO.Directory]::Exists("/proc/$_/cwd") : (Get-Process -Id $_ -ErrorAction Ignore) }) } -For "the exit of $Id"
+    }
+}
+
+AfterAll {
+    Pop-Location
+    Stop-ScenarioCluster $cluster
+}
+
+Describe 'An isolated handler' {
+    BeforeEach {
+        $queue = "q$((New-Guid).ToString('n'))"
+        $null = New-WiberQueue $queue -Attempts 1
+    }
+
+    AfterEach {
+        Get-WiberHandler | Unregister-WiberHandler
+    }
+
+    It 'starts each attempt with the environment of the registration and the current modules, and leaves no process' {
+        Set-Content Tax.psm1 '$rate = 19; function Get-Rate { $rate }'
+        Set-Content job.ps1 'param($Name) "$env:WIBER_CASE $(Get-Rate) $([IO.File]::Exists("job.ps1"))"; $env:WIBER_CASE = $Name; $PID'
+        $env:WIBER_CASE = 'registered'
+        $null = Register-WiberHandler $queue -FilePath job.ps1 -Isolated -InitializationScript { Import-Module ./Tax.psm1 }
+        $env:WIBER_CASE = $null
+        Set-Content Tax.psm1 'function Get-Rate { 21 }'
+        $output = 'a', 'b' | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 120 -WarningVariable warned
+
+        $output[0, 2] | Should -Be 'registered 21 True', 'registered 21 True'
+        $warned | Should -BeNullOrEmpty
+        Get-Process -Id $output[1, 3] -ErrorAction Ignore | Should -BeNullOrEmpty
+    }
+
+    It 'copies variables, and rejects a script block that it cannot copy' {
+        $settings = '{"a":{"b":{"c":{"d":5}}}}' | ConvertFrom-Json
+        $credential = [pscredential]::new('ana', (ConvertTo-SecureString secret -AsPlainText))
+        $suffix, $work = '!', { "worked$suffix" }
+        $null = Register-WiberHandler $queue -Isolated {
+            $using:settings.a.b.c.d
+            ($using:credential).GetNetworkCredential().Password
+            1 | ForEach-Object { & $using:work }
+        }
+        Start-WiberJob $queue x | Receive-WiberJob -Wait -Timeout 120 | Should -Be 5, 'secret', 'worked!'
+
+        $table = @{ Work = $work }
+        { Register-WiberHandler $queue -Isolated { $using:table } -ErrorAction Stop } | Should -Throw '$using:table contains a script block*'
+    }
+
+    It 'fails only the job whose process ends early, and keeps its output' {
+        Set-Content job.ps1 'param($Code) [pscustomobject] @{ Code = $Code }; [Console]::WriteLine("console"); Invoke-Expression $Code'
+        $null = Register-WiberHandler $queue -FilePath job.ps1 -Isolated -Parallel 2
+        $jobs = '[Diagnostics.Process]::GetCurrentProcess().Kill()', '[Environment]::Exit(3)', 'Write-Error bad; [Environment]::Exit(0)',
+            '[Environment]::Exit(0)' | Start-WiberJob $queue | Wait-WiberJob -Timeout 120
+
+        $jobs.State | Should -Be Dead, Dead, Dead, Done
+        $jobs[0].LastError | Should -Match '(?s)^the PowerShell process of the attempt ended with exit code.*console'
+        $jobs[1].LastError | Should -Match 'exit code 3'
+        $jobs[2].LastError | Should -Match '^bad'
+        @(($jobs | Receive-WiberJob 2>$null 6>$null).Code) | Should -HaveCount 4
+    }
+
+    It 'fails the attempt whose initialization fails, or that SIGTERM ends' -Skip:$IsWindows {
+        $null = Register-WiberHandler $queue -Isolated { sh -c "kill $PID"; Start-Sleep 600 } -InitializationScript {
+            if (Test-Path $using:queue) { throw 'expired' }
+        }
+        (Start-WiberJob $queue x | Wait-WiberJob -Timeout 120).LastError | Should -BeLike '*exit code 143*'
+        $null = New-Item $queue
+        (Start-WiberJob $queue x | Wait-WiberJob -Timeout 120).LastError | Should -BeLike '*initialization failed: expired*'
+        (Get-WiberHandler).State | Should -Be Running
+    }
+
+    It 'ends a .NET call and all programs after <Cause>' -Skip:$IsWindows -ForEach @(
+        @{ Cause = 'its time limit'; Limit = '5s'; End = { $job | Wait-WiberJob -Timeout 120 } }
+        @{ Cause = 'a cancellation'; Limit = 0; End = { $job | Stop-WiberJob -Confirm:$false } }
+        @{ Cause = 'a crash'; Limit = 0; End = { Stop-Process $ids[0] -Force } }
+    ) {
+        $null = Register-WiberHandler $queue -Isolated -TimeLimit $Limit {
+            sh -c 'sleep 600 >/dev/null 2>&1 & echo $PPID $! > $0.new; mv $0.new $0' $using:queue
+            [Threading.Thread]::Sleep(600000)
+        }
+        $job = Start-WiberJob $queue x
+        Wait-Until { Test-Path $queue } -For 'the program'
+        $ids = -split (Get-Content $queue)
+        $null = & $End
+        Wait-Exit $ids
+    }
+
+    It 'loses its processes when its worker is killed' -Skip:$IsWindows {
+        $null = Start-WiberJob $queue x
+        Invoke-PowerShell "$connect `$worker = `$PID; Register-WiberHandler $queue -Isolated -Wait {
+            sh -c 'sleep 600 & echo `$PPID `$! > $queue; kill -KILL `$0; wait' `$using:worker }" 2>$null
+        Wait-Exit (-split (Get-Content $queue))
+    }
+
+    It 'finishes its job after a signal to the process group of its worker' -Skip:(-not $IsLinux) {
+        $job = Start-WiberJob $queue x
+        Invoke-PowerShell -NewProcessGroup "$connect `$worker = `$PID; Register-WiberHandler $queue -Isolated -ShutdownGrace 2m -Wait {
+            sh -c 'kill -TERM -`$0; until [ -e $queue ]; do sleep .05; done' `$using:worker }" 2>&1 |
+            ForEach-Object { if ("$_" -like '*stopping*') { Set-Content $queue '' } }
+        ($job | Get-WiberJob).State | Should -Be Done
+    }
+
+    It 'reaches a cluster that the session has discovered from an address' {
+        Connect-WiberCluster -Uri (Get-WiberNode).Uri
+        try {
+            $null = Register-WiberHandler $queue -Isolated { (Get-WiberQueue $using:queue).Running; "$((Get-WiberNode).Role)" }
+            Start-WiberJob $queue x | Receive-WiberJob -Wait -Timeout 120 | Should -Be 1, Leader
+        }
+        finally {
+            Connect-WiberCluster -Config $cluster.Config
+        }
+    }
+
+    It 'is suggested once to a handler that changes the environment' {
+        $null = Register-WiberHandler $queue { if ($_.Payload -ne 'reads') { $env:WIBER_CASE = $_.Payload } }
+        $null = Start-WiberJob $queue reads | Receive-WiberJob -Wait -Timeout 60 -WarningVariable before
+        $null = 'secret', 'other' | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 -WarningVariable after 3>$null
+        $env:WIBER_CASE = $null
+
+        $before | Should -BeNullOrEmpty
+        "$after" | Should -BeLike 'The environment variable WIBER_CASE changed*-Isolated*'
+        (Get-WiberHandler).Warnings.Text | Should -Be "$after"
+    }
+
+    It 'is not needed for a worker to exit during a stuck .NET call' {
+        $block = '{ [IO.File]::WriteAllText($using:file, 1); [Threading.Thread]::Sleep(600000) }'
+        $null = Start-WiberJob $queue x
+        $worker = Start-ThreadJob {
+            Import-Module (Join-Path $using:PSScriptRoot 'Scenario.psm1')
+            Invoke-PowerShell "$using:connect `$file = '$using:TestDrive/$using:queue'
+                `$null = Register-WiberHandler $using:queue -ShutdownGrace 0 $using:block
+                while (-not (Test-Path `$file)) { Start-Sleep -Milliseconds 50 }
+                Unregister-WiberHandler $using:queue; exit 7"
+            $LASTEXITCODE
+        }
+        try {
+            $null = Wait-Job $worker -Timeout 120
+            Receive-Job $worker | Should -Be 7
+        }
+        finally {
+            Remove-Job $worker -Force
+        }
+    }
+}
