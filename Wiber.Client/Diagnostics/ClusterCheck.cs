@@ -16,6 +16,9 @@ public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus>
 
     internal ClusterMargin Margin => new(_survey);
 
+    /// <summary>The leader's term, or null if <see cref="Run"/> is incomplete: without a leader, or without a single serving cluster.</summary>
+    internal long? Term => Status.Leader is null || ClusterSplit.Find(Status, answers) is { Serving: null } ? null : Status.Term ?? 0;
+
     /// <summary>
     /// Returns how far cluster time is ahead of the wall clocks, in microseconds, if most clocks are out of bound by a similar
     /// offset, which indicates that cluster time itself is wrong. Otherwise, returns null.

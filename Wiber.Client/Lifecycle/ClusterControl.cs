@@ -247,12 +247,19 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
 
     /// <summary>
     /// For a service, the start is the operator's request. It is honored only if the bootstrap asks every former member, because the
-    /// others may still form the cluster. A node that has its data stays protected.
+    /// others may still form the cluster. A node that has its data stays protected. A marker of release 0.7.0 lists no members, so the
+    /// start is honored, but only an explicit request is recorded: without it, a single node stops when a former member calls.
     /// </summary>
     private void AllowBootstrap(NodeConfig node, ServiceManager? services)
     {
-        MemberMarker? marker = services?.MarkerOf(node)
-            ?? (MemberMarker.FindFolder(config, node) is { } folder ? new MemberMarker(folder, node.DataDirectory) : null);
+        MemberMarker? marker = services?.MarkerOf(node) ?? MemberMarker.Find(config, node);
+        string request = Path.Combine(node.DataDirectory, NodeFiles.NewCluster);
+        if (AllowsNewCluster && !File.Exists(request))
+        {
+            // Does not follow a link, because root may write to the folder of a service's account.
+            File.Open(request, FileMode.CreateNew).Dispose();
+        }
+
         bool isRequested = AllowsNewCluster
             || (services is { MissingPrivileges: null } && marker!.ReadMembers().Keys.All(name => config.FindNode(name) is not null));
         if (isRequested && marker is { MatchesData: false })

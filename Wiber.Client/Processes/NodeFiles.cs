@@ -21,6 +21,9 @@ public static class NodeFiles
     /// <summary>The file that describes another cluster which lists the node. The node serves no clients until it is deleted.</summary>
     internal const string SecondCluster = "second-cluster";
 
+    /// <summary>The empty file that records the operator's request for a new cluster, which a former member then cannot stop.</summary>
+    internal const string NewCluster = "new-cluster";
+
     /// <summary>Returns the path of the pid file. See <see cref="NodePidFile"/>.</summary>
     public static string PidFile(string dataDirectory) => Path.Combine(dataDirectory, "node.pid");
 

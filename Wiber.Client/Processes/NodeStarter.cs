@@ -4,7 +4,6 @@ using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
-using Wiber.Client.Services;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client.Processes;
@@ -109,11 +108,6 @@ internal sealed class NodeStarter(ClusterConfig config, NodeConfig node, NodePro
         // A node that a job starts must survive the job's worker.
         start.Environment.Remove(KillSentinel.TagVariable);
         config.PassVariablesTo(start);
-        if (MemberMarker.FindFolder(config, node) is { } markers)
-        {
-            start.Environment[MemberMarker.Variable] = Path.GetFullPath(markers);
-        }
-
         start.WorkingDirectory = Path.GetDirectoryName(config.FilePath) ?? "";
         string[] arguments =
         [

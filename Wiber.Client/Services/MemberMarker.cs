@@ -18,6 +18,12 @@ internal interface IMemberMarker
     /// <summary>Returns the peer address of each member that was last saved. Markers up to release 0.7.0 have none.</summary>
     public IReadOnlyDictionary<string, Uri> ReadMembers();
 
+    /// <summary>Returns the other members. A cloned host has none: its node has another address, and they are the original cluster.</summary>
+    public IEnumerable<(string Name, Uri Address)> ReadPeers(NodeConfig? node) =>
+        ReadMembers() is var members && node is not null && members.GetValueOrDefault(node.Id) == node.PeerUri
+            ? members.Where(member => member.Key != node.Id).Select(member => (member.Key, member.Value))
+            : [];
+
     public void Save(IReadOnlyDictionary<string, Uri> members);
 }
 
@@ -26,7 +32,7 @@ internal interface IMemberMarker
 /// <param name="dataDirectory">The node's data folder.</param>
 internal sealed class MemberMarker(string folder, string dataDirectory) : IMemberMarker
 {
-    /// <summary>The environment variable that specifies the folder. A node without it keeps no marker.</summary>
+    /// <summary>The environment variable that specifies the folder.</summary>
     public const string Variable = "WIBER_MARKER_DIR";
 
     private const string MemberKey = "member";
@@ -46,11 +52,11 @@ internal sealed class MemberMarker(string folder, string dataDirectory) : IMembe
 
     private string IdentityPath => NodeFiles.Identity(dataDirectory);
 
-    public static MemberMarker? FromEnvironment(string dataDirectory) =>
-        Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } folder ? new MemberMarker(folder, dataDirectory) : null;
+    public static MemberMarker? Find(ClusterConfig config, NodeConfig node) =>
+        FindFolder(config, node) is { } folder ? new MemberMarker(folder, node.DataDirectory) : null;
 
     /// <summary>
-    /// Returns the folder for a node that is not a service, or null for a cluster that runs entirely from one cluster.toml. That is a
+    /// Returns the folder that this process uses for the node, or null for a cluster that runs entirely from one cluster.toml. That is a
     /// developer's cluster, where deleting the data is the way to start again.
     /// </summary>
     public static string? FindFolder(ClusterConfig config, NodeConfig node)

@@ -52,7 +52,7 @@ internal sealed class DaemonNode : IAsyncDisposable
         var env = new NodeEnvironment(parts.Settings, parts.Disk, data, clocks, Random.Shared, _peers, _jobs, _replica, logger)
         {
             Tokens = _access.Tokens,
-            Marker = MemberMarker.FromEnvironment(Config.DataDirectory),
+            Marker = MemberMarker.Find(Cluster, Config),
             RebuildAllowedAtMs = parts.RebuildAllowedAtMs,
         };
         try

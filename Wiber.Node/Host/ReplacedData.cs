@@ -24,7 +24,8 @@ internal sealed class ReplacedData(ClusterConfig cluster, NodeConfig node, ILogg
     public async Task<string?> CompareAsync(BackupManifest backup, CancellationToken cancellationToken)
     {
         var saved = new LogEnd(new Term(backup.LastTerm), new LogIndex(backup.LastIndex));
-        NodeConfig[] others = [.. cluster.Nodes.Where(each => each.Id != node.Id)];
+        IMemberMarker? marker = new NodeProcess(cluster, node).FindServices()?.MarkerOf(node) ?? MemberMarker.Find(cluster, node);
+        Member[] others = ListOthers(marker);
         IReadOnlyList<PeerLog> running = await AskAsync(others, cancellationToken);
         string[] newer =
         [
@@ -36,7 +37,7 @@ internal sealed class ReplacedData(ClusterConfig cluster, NodeConfig node, ILogg
         return newer.Length > 0
             ? $"{end}, and newer data is in {string.Join(", ", newer)}; the restored cluster lacks it. "
                 + $"To keep it, follow {RecoveryGuide.LostMajority} instead"
-            : running.Count < others.Length && MemberMarker.FindFolder(cluster, node) is not null
+            : running.Count < others.Length && marker is not null
                 ? $"{end}, and cannot be compared with the data of nodes that are down. If a disk has survived and was not backed up, "
                     + $"follow {RecoveryGuide.LostMajority}"
                 : null;
@@ -45,8 +46,17 @@ internal sealed class ReplacedData(ClusterConfig cluster, NodeConfig node, ILogg
     private static IEnumerable<string> ListFolders(string? parent, string pattern = "*") =>
         Directory.Exists(parent) ? Directory.EnumerateDirectories(parent, pattern, new EnumerationOptions { AttributesToSkip = 0 }) : [];
 
+    /// <summary>The cluster.toml of a host can predate the growth of its cluster.</summary>
+    private Member[] ListOthers(IMemberMarker? marker) =>
+    [
+        .. cluster.Nodes.Where(each => each.Id != node.Id).Select(each => (Name: each.Id, Address: each.PeerUri))
+            .Concat(marker?.ReadPeers(node) ?? [])
+            .DistinctBy(each => each.Name)
+            .Select(each => new Member(new NodeId(each.Name), MemberRole.Voter, each.Address.IdnHost, each.Address.Port, each.Address.Port)),
+    ];
+
     /// <summary>The peer port needs no token, and also responds without a leader.</summary>
-    private async Task<IReadOnlyList<PeerLog>> AskAsync(NodeConfig[] others, CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<PeerLog>> AskAsync(Member[] others, CancellationToken cancellationToken)
     {
         try
         {
@@ -54,8 +64,7 @@ internal sealed class ReplacedData(ClusterConfig cluster, NodeConfig node, ILogg
             var addresses = new NodeAddresses(cluster);
             NodeAddress own = addresses.At(node.Host, node.Port, node.PeerPort);
             using var client = new PeerClient(new NodeId(node.Id), own, new PeerIsolation(), new PeerConnector(security.Tls), security.PeerSecret);
-            Member[] members = [.. others.Select(each => new Member(new NodeId(each.Id), MemberRole.Voter, each.Host, each.Port, each.PeerPort))];
-            return new LogPeers(addresses, client, cancellationToken).Ask(members, default);
+            return new LogPeers(addresses, client, cancellationToken).Ask(others, default);
         }
         catch (Exception exception) when (exception is SecurityFileException or OperationCanceledException)
         {

@@ -125,9 +125,9 @@ internal sealed record PeerIdentity
     /// <summary>Base address of the leader's peer RPC, if the node knows a leader.</summary>
     public Uri? LeaderPeerUrl { get; init; }
 
-    /// <summary>Whether the node knows a leader, and none of its members is in the given membership with the same disk.</summary>
-    public bool FollowsOtherCluster(Membership own) => LeaderPeerUrl is not null
-        && !Members.Any(member => DiskText.TryParse(member.Disk, out ulong disk) && own.Find(new NodeId(member.Id, disk)) is not null);
+    /// <summary>Whether none of its members is in the given membership with the same disk.</summary>
+    public bool SharesNoDiskWith(Membership own) =>
+        !Members.Any(member => DiskText.TryParse(member.Disk, out ulong disk) && own.Find(new NodeId(member.Id, disk)) is not null);
 }
 
 /// <summary>A member came back without its files and asks the leader to be taken in again: <c>POST /raft/v1/join</c>.</summary>

@@ -237,6 +237,21 @@ public sealed class MembershipTests
     }
 
     [Fact]
+    public async Task A_member_of_another_cluster_cannot_be_added_even_if_it_has_no_leader()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
+        await using TestCluster other = await TestCluster.StartAsync(nodes: 2, profile: TestProfile.Local);
+        await other.KillAllAsync();
+        await other.Node("n2").StartAsync();
+        NodeConfig n2 = other.Address("n2");
+
+        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(
+            () => cluster.Client.AddNodeAsync(new NewNode { Id = n2.Id, Host = n2.Host, Port = n2.Port, PeerPort = n2.PeerPort }));
+
+        Assert.Contains("clusters cannot be merged", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_node_that_cannot_be_added_is_refused_with_the_reason()
     {
         await using TestCluster cluster = await TestCluster.StartAsync();

@@ -58,7 +58,7 @@ internal sealed class ProblemReader : IDisposable
         return new ProblemList(
             cluster,
             Array.ConvertAll(problems, each => each.Target == ClusterSurvey.UnknownName ? each with { Target = cluster } : each),
-            status.Leader is null ? null : status.Term ?? 0)
+            check.Term)
         {
             LeaderUptimeMs = leader?.UptimeMs ?? long.MaxValue,
             FailedSchedules =

@@ -39,11 +39,11 @@ internal sealed class MemberChanges(
         leadership.Require(request);
         NodeAddress found = nodeAddresses.At(address.Host, address.Port, address.PeerPort);
         (ulong disk, PeerIdentity identity) = await IdentifyAsync(address.Id, found.Peers, aborted);
-        if (MembershipClaim.ShowsAdmission(identity) && identity.FollowsOtherCluster(loop.Status.Membership))
+        if (MembershipClaim.ShowsAdmission(identity) && identity.SharesNoDiskWith(loop.Status.Membership))
         {
             throw new ProblemException(MemberProblems.WrongNode(
-                $"{address.Id} is a member of another running cluster of the same name, and clusters cannot be merged; "
-                + $"see {RecoveryGuide.TwoClusters}"));
+                $"{address.Id} has the data of another cluster of the same name, and clusters cannot be merged; back it up, and "
+                + $"move its data folder away before you add it; see {RecoveryGuide.TwoClusters}"));
         }
 
         var member = new Member(

@@ -64,9 +64,11 @@ internal sealed class Founder(FounderParts parts, FoundingRule rule, ILogger log
 
     /// <summary>
     /// A host that was rebuilt with the cluster.toml of a single node knows of no other. If its cluster has grown, the members call it.
+    /// A developer's node, which has a loopback address and no marker, starts at once.
     /// </summary>
     private bool MustListen =>
-        parts is { Marker: not null, Cluster.Nodes.Count: 1 } && !rule.IsRestored && _attemptedMs - _startedMs < CallIntervalMsMax;
+        parts.Cluster.Nodes is [var only] && (parts.Marker is not null || !only.ClientUri.IsLoopback)
+        && _attemptedMs - _startedMs < CallIntervalMsMax;
 
     private IEnumerable<(string Name, Uri Address)> Callers => _callers.Select(each => (each.Key, each.Value.Address));
 
@@ -154,20 +156,14 @@ internal sealed class Founder(FounderParts parts, FoundingRule rule, ILogger log
         IEnumerable<(string Name, Uri Address)> peers = membership.Members
             .Select(member => (member.Id.Value, parts.Addresses.PeerUri(member)))
             .Concat(parts.Cluster.Nodes.Select(node => (node.Id, node.PeerUri)));
-        if (membership.IsUnknown && !rule.IsRestored)
+        if (membership.IsUnknown)
         {
-            peers = [.. peers, .. Callers, .. ReadFormerMembers()];
+            peers = [.. peers, .. Callers, .. parts.Marker?.ReadPeers(parts.Cluster.FindNode(_self.Value)) ?? []];
         }
 
         _backoffMs = Math.Clamp(_backoffMs * 3 / 2, PollMsMin, PollMsMax);
         Poll([.. peers.DistinctBy(peer => peer.Name).Where(peer => peer.Name != _self.Value)], Decide);
     }
-
-    /// <summary>On a cloned host, the node has another address, and the marker leads to the original cluster.</summary>
-    private IEnumerable<(string Name, Uri Address)> ReadFormerMembers() =>
-        parts.Marker?.ReadMembers() is { } members && members.GetValueOrDefault(_self.Value) == parts.Cluster.FindNode(_self.Value)?.PeerUri
-            ? members.Select(member => (member.Key, member.Value))
-            : [];
 
     private void Poll((string Name, Uri Address)[] peers, Action<Dictionary<string, PeerIdentity>, long> onEnd)
     {
@@ -194,7 +190,8 @@ internal sealed class Founder(FounderParts parts, FoundingRule rule, ILogger log
 
     private void CheckForSecondCluster(Dictionary<string, PeerIdentity> identities)
     {
-        if (rule.FindSecondCluster(parts.Status().Membership, identities) is { } description)
+        ReplicaStatus status = parts.Status();
+        if (rule.FindSecondCluster(new PlacedMembership(status.MembershipIndex, status.Membership), identities) is { } description)
         {
             parts.Retirement.BeginSecondCluster(description);
             logger.LogError("[{Node}] SECOND CLUSTER: {Description}; see {Guide}", _self, description, RecoveryGuide.TwoClusters);
@@ -213,7 +210,7 @@ internal sealed class Founder(FounderParts parts, FoundingRule rule, ILogger log
                 Retire();
                 Log(retire.Reason);
                 break;
-            case FoundingStep.Found when !rule.IsRestored && _callers.Count > 0:
+            case FoundingStep.Found when _callers.Count > 0:
                 Log($"waiting for {string.Join(", ", _callers.Keys)}, whose cluster lists {_self} as a member");
                 break;
             case FoundingStep.Found when MustListen:

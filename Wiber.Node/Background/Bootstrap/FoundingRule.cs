@@ -20,8 +20,8 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
     /// <inheritdoc cref="MarkerJob.IsDataMissing"/>
     public Func<bool> IsDataMissing { private get; init; } = () => false;
 
-    /// <summary>Whether a backup was restored into the node's folder.</summary>
-    public bool IsRestored => isRestored;
+    /// <summary>Whether the operator has requested the cluster in this node's data folder with <c>--new-cluster</c>.</summary>
+    public Func<bool> IsRequested { private get; init; } = () => false;
 
     /// <param name="own">The membership that this node has in its log, and where.</param>
     /// <param name="answers">The response from the address of each other node, by that node's name.</param>
@@ -30,7 +30,7 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
     {
         if (isRestored && own.Membership.IsUnknown)
         {
-            return answers.FirstOrDefault(pair => pair.Value.Members.Count > 0) is { Key: { } other }
+            return answers.FirstOrDefault(pair => pair.Value.Members.Count > 0 && IsOfThisCluster(pair.Key, pair.Value)) is { Key: { } other }
                 ? new FoundingStep.Wait(
                     $"{self} was restored from a backup, but {other} already belongs to a cluster, and may have newer data: "
                     + $"back it up, stop it, and move its data folder away; see {RecoveryGuide.LostMajority}")
@@ -50,7 +50,7 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
             && (own.Membership.IsUnknown || newest.LeaderPeerUrl is not null || newest.MembershipIndex > own.Index.Value);
         if (knowsBetter)
         {
-            return DecideByOthers(newest!, known, MembershipClaim.Of(cluster.Name, self, own, isOwnCommitted));
+            return DecideByOthers(newest!, known, own.Membership, MembershipClaim.Of(cluster.Name, self, own, isOwnCommitted));
         }
 
         return own.Membership.Find(self) is not null ? FoundingStep.Settled.Instance
@@ -59,37 +59,50 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
     }
 
     /// <summary>
-    /// Describes both clusters if this node is also listed by one that shares no disk with its own; otherwise returns null. That cluster
-    /// must be able to accept writes: its leader and a majority of several voters confirm it. A stale or copied node, or a leader that
-    /// was suspended, cannot prove that alone.
+    /// Describes both clusters if this node must yield to one that lists it and shares no disk with its own; otherwise returns null.
+    /// A node that has bootstrapped alone, from an empty folder and without a request, only assumed that no cluster existed, and one
+    /// member disproves that. Any other cluster yields only to a running majority, because a single node may be stale or a copy.
     /// </summary>
-    public string? FindSecondCluster(Membership own, IReadOnlyDictionary<string, PeerIdentity> responses)
+    public string? FindSecondCluster(PlacedMembership own, IReadOnlyDictionary<string, PeerIdentity> responses)
     {
         PeerIdentity[] others =
         [
             .. responses.Where(pair => IsOfThisCluster(pair.Key, pair.Value)).Select(pair => pair.Value)
-                .Where(each => each.FollowsOtherCluster(own)),
+                .Where(each => MembershipClaim.ShowsAdmission(each) && each.SharesNoDiskWith(own.Membership)),
         ];
-        foreach (PeerIdentity leader in others.Where(each => each.IsLeader && each.Members.Any(member => member.Id == self.Value)))
-        {
-            ClusterMember[] voters = [.. leader.Members.Where(member => member.Role == RoleText.Of(MemberRole.Voter))];
-            int confirmations = voters.Count(voter => others.Any(each => (each.Node, each.Disk) == (voter.Id, voter.Disk)));
-            if (voters.Length > 1 && confirmations >= Quorum.Size(voters.Length))
-            {
-                return $"two clusters are named {cluster.Name}: that of this node (members {string.Join(", ", own.Members.Select(each => each.Id.Value))}), "
-                    + $"and one led by {leader.Node} (members {string.Join(", ", leader.Members.Select(each => each.Id))}); "
-                    + $"{self} keeps its data, and serves no clients";
-            }
-        }
 
-        return null;
+        // The first membership of a restored cluster follows the entries of the backup.
+        bool isAssumed = own is { Index.Value: 1, Membership.Members.Count: 1 } && !IsRequested();
+        return Array.Find(others, each => each.Members.Any(member => member.Id == self.Value) && (isAssumed || LeadsMajority(each, others)))
+            is { } witness
+            ? $"{DescribeClusters(own.Membership, witness)}; {self} keeps its data, and serves no clients"
+            : null;
     }
 
-    private FoundingStep DecideByOthers(PeerIdentity newest, PeerIdentity[] known, MembershipClaim? claim)
+    /// <summary>A leader that was suspended cannot prove alone that its cluster accepts writes.</summary>
+    private static bool LeadsMajority(PeerIdentity node, PeerIdentity[] others)
+    {
+        ClusterMember[] voters = [.. node.Members.Where(member => member.Role == RoleText.Of(MemberRole.Voter))];
+        int confirmations = voters.Count(
+            voter => others.Any(each => each.LeaderPeerUrl is not null && (each.Node, each.Disk) == (voter.Id, voter.Disk)));
+        return node.IsLeader && voters.Length > 1 && confirmations >= Quorum.Size(voters.Length);
+    }
+
+    private string DescribeClusters(Membership own, PeerIdentity other) =>
+        $"two clusters are named {cluster.Name}: that of this node (members {string.Join(", ", own.Members.Select(each => each.Id.Value))}), "
+        + $"and that of {other.Node} (members {string.Join(", ", other.Members.Select(each => each.Id))})";
+
+    private FoundingStep DecideByOthers(PeerIdentity newest, PeerIdentity[] known, Membership own, MembershipClaim? claim)
     {
         // A node without a leader may predate a restore, and a follower that is catching up passes through old memberships.
         bool isFinal = claim is not null && newest is { IsMembershipCommitted: true, LeaderPeerUrl: not null }
             && (newest.IsLeader || newest.MembershipIndex >= claim.Index.Value);
+        if (claim is { WasAdmitted: true } && newest.SharesNoDiskWith(own))
+        {
+            string reason = $"{DescribeClusters(own, newest)}; keep the data folder of {self}, and see {RecoveryGuide.TwoClusters}";
+            return isFinal ? new FoundingStep.Retire(reason) : new FoundingStep.Wait(reason);
+        }
+
         ClusterMember? member = newest.Members.FirstOrDefault(each => each.Id == self.Value);
         if (member is null)
         {

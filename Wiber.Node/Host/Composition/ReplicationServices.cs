@@ -1,3 +1,4 @@
+using Wiber.Client.Processes;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Bootstrap;
 using Wiber.Node.Background.Delays;
@@ -84,7 +85,11 @@ internal sealed class ReplicationServices
             Join = (leader, request, onEnd) => peers.Join(leader, request, responded.SetAfter(onEnd)),
         };
         bool isRestored = env.Data.State.RestoredTo > LogIndex.Zero;
-        var rule = new FoundingRule(parts.Cluster, parts.Self, isRestored) { IsDataMissing = health.IsDataMissing };
+        var rule = new FoundingRule(parts.Cluster, parts.Self, isRestored)
+        {
+            IsDataMissing = health.IsDataMissing,
+            IsRequested = () => env.Disk.Exists(NodeFiles.NewCluster),
+        };
         var founder = new Founder(parts, rule, env.Logger);
         peers.Claim = () => founder.Claim;
         env.Jobs.Add([founder], responded);

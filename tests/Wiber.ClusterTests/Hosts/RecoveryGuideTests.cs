@@ -73,6 +73,16 @@ public sealed class RecoveryGuideTests(ITestOutputHelper output)
         await RunAsync(shell, "ssh a.example.org wiber up");
         await ProductionGuideTests.WaitUntilHealthyAsync(hosts);
 
+        // A restore with the outdated cluster.toml finds them too.
+        await RunAsync(shell, "wiber backup nightly.wiberbackup; scp nightly.wiberbackup a.example.org:; wiber send other newer");
+        await LoseDiskAsync(hosts, "n1");
+        Assert.Matches("newer data is in n[23] ", await RunAsync(shell, "ssh a.example.org wiber restore nightly.wiberbackup 2>&1"));
+        await RunAsync(shell, "ssh a.example.org wiber start n1");
+        await TestCluster.WaitUntilAsync(
+            () => Task.FromResult(
+                File.ReadAllText(hosts.PathOn("a.example.org", "data/n1/logs/console.log")).Contains("may have newer data", StringComparison.Ordinal)),
+            "the restored node to wait");
+
         // Without a marker, the calls of the members do.
         await RebuildFirstHostAsync(hosts, shell);
         await ProductionGuideTests.WaitUntilHealthyAsync(hosts);
@@ -81,14 +91,13 @@ public sealed class RecoveryGuideTests(ITestOutputHelper output)
         await RebuildFirstHostAsync(hosts, shell);
         await RunAsync(shell, "wiber send orders stray --timeout 60; ssh b.example.org wiber start n2");
 
-        // A minority could be stale, so it stops no cluster.
-        await TestCluster.WaitUntilAsync(
-            async () => (await RunAsync(shell, Doctor)).Contains("2 clusters have this name", StringComparison.Ordinal), "doctor to name both");
-        Assert.False(File.Exists(verdict));
-        Assert.DoesNotContain("node add", await RunAsync(shell, Doctor), StringComparison.Ordinal);
+        // One survivor suffices, although it elects no leader.
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(File.Exists(verdict)), "the second cluster to stop serving");
+        string alone = await RunAsync(shell, "wiber doctor || echo failed");
+        Assert.Matches("(?s)2 clusters have this name.*failed\\s*$", alone);
+        Assert.DoesNotContain("node add", alone, StringComparison.Ordinal);
 
         await RunAsync(shell, "ssh c.example.org wiber start n3");
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(File.Exists(verdict)), "the second cluster to stop serving");
         await RunAsync(shell, "wiber send orders after --timeout 60");
         string findings = await RunAsync(shell, Doctor);
         Assert.Matches("2 clusters have this name: one on n1 .*one on n2, n3", findings);

@@ -79,8 +79,13 @@ internal sealed class BootstrapDrill(
         waitFor(() => first is { IsUp: true, Core.Role: Role.Leader, IsHealthy: true }, "the rebuilt host bootstraps");
         NodeId id = first.Id;
 
+        // One survivor must suffice, although it elects no leader.
+        List<SimulatedNode> down = world.Random.Next(2) == 0 ? [.. Members.Where(node => node != first).Skip(1)] : [];
+        down.ForEach(node => faults.Hold(node));
         network.Heal();
         waitFor(() => first.Runtime.Health.Health.Verdict == HealthVerdict.SecondCluster, "the second cluster stops serving");
+        world.Tally.Add("second clusters stopped by one survivor", down.Count > 0 ? 1 : 0);
+        down.ForEach(node => faults.Release(node));
         waitFor(() => Leader is not null && Members.All(node => node == first || node.IsHealthy), "the first cluster continues");
 
         Restart(first, isWiped: false, isIsolated: true);

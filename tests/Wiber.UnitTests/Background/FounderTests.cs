@@ -42,6 +42,37 @@ public sealed class FounderTests
         Assert.True(new Retirement(disk).IsRetired);
     }
 
+    [Theory]
+    [InlineData("127.0.0.1", false, false, 0L)]
+    [InlineData("n1", false, false, 2_000L)]
+    [InlineData("n1", true, false, 2_000L)]
+    [InlineData("n1", true, true, null)]
+    public void A_single_node_that_other_hosts_can_call_listens_before_it_bootstraps(string host, bool isRestored, bool isCalled, long? expectedMs)
+    {
+        var cluster = new ClusterConfig("c", "cluster.toml", "data", new(), [new() { Id = "n1", Host = host, Port = 1, PeerPort = 2 }]);
+        long nowMs = 0;
+        long? foundedMs = null;
+        var parts = new FounderParts(cluster, Self, new NodeAddresses(cluster), new Retirement(new SimulatedDisk()))
+        {
+            Status = () => StatusOf(0, Self) with { Membership = Membership.Unknown },
+            TryBring = _ => true,
+            Connect = _ => foundedMs ??= nowMs,
+            IsConnected = _ => false,
+            TakeFenced = () => false,
+            TakeCallers = () => isCalled ? [(Leader, new Uri("http://n2:2/"))] : [],
+            Identify = (_, onEnd) => onEnd(null),
+            Join = (_, _, _) => Assert.Fail("The node must not rejoin."),
+        };
+        var founder = new Founder(parts, new FoundingRule(cluster, Self, isRestored), NullLogger.Instance);
+
+        for (; nowMs < 10_000; nowMs += 100)
+        {
+            Assert.Empty(founder.Run(nowMs));
+        }
+
+        Assert.Equal(expectedMs, foundedMs);
+    }
+
     [Fact]
     public void A_second_cluster_serves_again_only_after_its_file_is_deleted()
     {

@@ -224,7 +224,36 @@ public sealed class FoundingRuleTests
             }),
         ];
 
-        Assert.Equal(isSecond, Rule("n1").FindSecondCluster(MembershipOf(("n1", 1)), Answers(responses)) is not null);
+        var restored = new PlacedMembership(new LogIndex(40), MembershipOf(("n1", 1)));
+        Assert.Equal(isSecond, Rule("n1").FindSecondCluster(restored, Answers(responses)) is not null);
+    }
+
+    [Fact]
+    public void One_survivor_stops_only_a_single_node_that_bootstrapped_empty_without_a_request()
+    {
+        var own = new PlacedMembership(new LogIndex(1), MembershipOf(("n1", 1)));
+        Dictionary<string, PeerIdentity> survivor = Answers(Knowing("n3", 9, [("n1", 91), ("n2", 2), ("n3", 3)]));
+        var requested = new FoundingRule(Cluster, new NodeId("n1", 1)) { IsRequested = () => true };
+
+        Assert.Contains("that of n3 (members n1, n2, n3)", Rule("n1").FindSecondCluster(own, survivor), StringComparison.Ordinal);
+        Assert.Null(requested.FindSecondCluster(own, survivor));
+        Assert.Null(Rule("n1").FindSecondCluster(own with { Index = new LogIndex(40) }, survivor));
+        Assert.Null(Rule("n1").FindSecondCluster(own with { Membership = MembershipOf(("n1", 1), ("n2", 92)) }, survivor));
+        Assert.Null(Rule("n1").FindSecondCluster(own, Answers(Knowing("n3", 9, [("n1", 91), ("n3", 93)]))));
+        Assert.Null(Rule("n1").FindSecondCluster(own, Answers(Knowing("n3", 9, [("n2", 2), ("n3", 3)]))));
+    }
+
+    [Fact]
+    public void A_survivor_of_another_cluster_is_not_advised_to_join()
+    {
+        var own = new PlacedMembership(new LogIndex(5), MembershipOf(("n1", 91), ("n2", 2), ("n3", 3)));
+        PeerIdentity leader = Knowing("n1", 1, [("n1", 1)]) with { IsLeader = true, LeaderPeerUrl = Leader, IsMembershipCommitted = true };
+
+        Assert.Equal(
+            new FoundingStep.Retire(
+                "two clusters are named c: that of this node (members n1, n2, n3), and that of n1 (members n1); "
+                + "keep the data folder of n3, and see docs/guides/recovery.md#two-clusters"),
+            Rule("n3").Decide(own, Answers(leader)));
     }
 
     private static FoundingRule Rule(string self) => new(Cluster, new NodeId(self, DiskOf(self)));

@@ -74,6 +74,10 @@ public sealed class ClusterCheckTests
         Assert.Equal(("Identity", severity), (bad[0].Check, bad[0].Severity));
         Assert.Matches("^2 clusters have this name: one on n1, n2 .*; one on n3 ", bad[0].Message);
         Assert.All(bad.Skip(1), finding => Assert.Equal("Margin", finding.Check));
+
+        // While both serve, no other check runs, so a watcher must not conclude that a problem has ended.
+        var check = new ClusterCheck(StatusOf(nodes), [.. nodes.Select(node => AnswerOf(node, nodes))], new ModuleAdvice());
+        Assert.Equal(health == "ok", check.Term is null);
     }
 
     [Fact]

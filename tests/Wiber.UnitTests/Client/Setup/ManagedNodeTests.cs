@@ -80,7 +80,10 @@ public sealed class ManagedNodeTests(SingleNode ready) : IClassFixture<SingleNod
         await new ClusterControl(node.Config, options).StartAsync(default);
         Assert.True(marker.Exists);
 
+        string request = Path.Combine(node.DataDirectory, NodeFiles.NewCluster);
+        Assert.False(File.Exists(request));
         await new ClusterControl(node.Config, options) { AllowsNewCluster = true }.StartAsync(default);
+        Assert.True(File.Exists(request));
         Assert.False(marker.Exists);
 
         marker.Save(members);
