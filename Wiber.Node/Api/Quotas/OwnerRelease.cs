@@ -56,8 +56,9 @@ internal sealed class OwnerRelease(
         }
     }
 
+    /// <summary>A handover only charges the owner for a resource of its team, so a release ignores that resource.</summary>
     private bool Owns(OwnedResource resource, string? name) =>
-        name is not null && broker.Owners.Find(resource, name)?.Owner == owner;
+        name is not null && broker.Owners.Find(resource, name) is { Value: not (long)ClaimKind.Handover } row && row.Owner == owner;
 
     /// <summary>Lazy, so that a resource is skipped if it gets another owner during the release.</summary>
     private IEnumerable<string> List(OwnedResource resource) =>
@@ -127,7 +128,7 @@ internal sealed class OwnerRelease(
         }
     }
 
-    private Problem? FindLeftover(OwnedResource resource) => (resource, broker.Owners.List(owner, resource)) switch
+    private Problem? FindLeftover(OwnedResource resource) => (resource, List(resource).ToArray()) switch
     {
         (OwnedResource.Topics, [var first, ..] left) => new Problem(
             StatusCodes.Status409Conflict,

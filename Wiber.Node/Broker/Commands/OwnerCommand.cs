@@ -78,8 +78,8 @@ internal enum ClaimKind : byte
     Creation = 3,
 
     /// <summary>
-    /// Like <see cref="FirstUse"/>, but also replaces a creation or a first use. The leader proposes it if that claim is of a team's
-    /// admin, because the state machine does not know the rights of all tokens.
+    /// Replaces a creation or a first use. The leader proposes it if that claim is of a team's admin, because the state machine does
+    /// not know the rights of all tokens. A release ignores such a resource.
     /// </summary>
     Handover = 4,
 }

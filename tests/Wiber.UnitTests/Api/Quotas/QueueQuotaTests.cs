@@ -64,8 +64,26 @@ public sealed class QueueQuotaTests(TeamsNode node) : IClassFixture<TeamsNode>
 
         Assert.Equal($"{lead.Name}shop", OwnerOf($"{queue}.dead"));
         Assert.Equal($"{lead.Name}shop", node.Broker.Owners.Find(OwnedResource.Groups, queue)?.Owner);
-        await Assert.ThrowsAsync<WiberApiException>(() => lead.Admin.ReleaseUsageAsync($"{lead.Name}shop", ["topics"], default));
-        Assert.NotNull(node.Broker.FindTopic(queue));
+    }
+
+    [Fact]
+    public async Task A_release_keeps_what_a_token_got_from_its_teams_admin()
+    {
+        using Team lead = await node.AddTeamAsync();
+        (string queue, string owner) = (lead.Name, $"{lead.Name}worker");
+        using WiberClient worker = node.ClientOf(await AddWriterAsync(lead, "worker", ("group_members", 9), ("delayed_messages", 9)));
+        await lead.Client.CreateQueueAsync(queue);
+        JobHandle job = await lead.Client.StartJobAsync(queue, Tomorrow);
+        await lead.Client.PublishAsync(queue, Tomorrow);
+        await worker.StartJobAsync(queue, Tomorrow);
+        GroupAssignment joined = await worker.JoinGroupAsync(queue, "w", new GroupJoin { Topics = [queue], Queue = true });
+        await worker.LeaveGroupAsync(queue, "w", joined.JoinedAt);
+        Assert.Equal((owner, owner), (OwnerOf(queue), node.Broker.Owners.Find(OwnedResource.Groups, queue)?.Owner));
+
+        await lead.Admin.ReleaseUsageAsync(owner, ["delayed_messages", "topics", "groups"], default);
+
+        Assert.Equal("postponed", (await job.GetAsync()).State);
+        Assert.True((await lead.Client.GetQueueAsync(queue)).HasDelayedMessages);
     }
 
     [Theory]
