@@ -25,7 +25,11 @@ internal sealed record JobParent(MessageBroker Broker, RunLink Link)
     /// </summary>
     public string DeriveId(string topic, string id)
     {
-        (string plain, string qualified) = (Join(Link.Id, id), Join(Link.Parent, id));
+        // For a parent such as a/a, the qualified id of x would be the plain id of a/x.
+        string plain = Join(Link.Id, id);
+        string qualified = Link.Parent.StartsWith($"{Link.Id}/", StringComparison.Ordinal)
+            ? JoinHashed(Link.Parent, id)
+            : Join(Link.Parent, id);
         bool isQualified = HasChild(topic, qualified)
             || (AvoidsOtherParents && IsTakenByOtherParent(topic, plain) && !HasChild(topic, plain));
         return isQualified ? qualified : plain;
@@ -35,7 +39,10 @@ internal sealed record JobParent(MessageBroker Broker, RunLink Link)
     private static string Join(string parent, string id) =>
         $"{parent}/{id}" is var whole && Encoding.UTF8.GetByteCount(whole) <= MessageBatchLimits.IdBytesMax
             ? whole
-            : $"{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(parent)))[..ShortIdChars]}/{id}";
+            : JoinHashed(parent, id);
+
+    private static string JoinHashed(string parent, string id) =>
+        $"{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(parent)))[..ShortIdChars]}/{id}";
 
     private bool HasChild(string topic, string id) => _run is not null && Broker.Jobs.HasChild(_run, topic, id);
 

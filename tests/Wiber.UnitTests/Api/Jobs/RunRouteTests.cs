@@ -67,6 +67,25 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
         Assert.Equal("running: report waiting, own waiting, night waiting", await _admin.ListAsync($"{export}/night"));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_parent_that_is_named_like_its_queue_gets_each_child(bool isTaken)
+    {
+        (string own, string other, string mail) = await CreateQueuesAsync();
+        await _admin.StartAsync(own, "", own);
+        await _admin.StartAsync(other, "", own);
+        await _admin.StartAsync(mail, $"parent={other}/{own}", isTaken ? "x" : "y");
+        async Task<string> StartAsync(string id) => (await _admin.StartAsync(mail, $"parent={own}/{own}", id)).EnumerateArray()
+            .Select(job => $"{job.GetProperty("id")}@{job.GetProperty("offset")}").Single();
+
+        Assert.Equal($"{own}/{own}/x@1", await StartAsync($"{own}/x"));
+        string second = await StartAsync("x");
+
+        Assert.Matches(isTaken ? "^[0-9a-f]{32}/x@2$" : $"^{own}/x@2$", second);
+        Assert.Equal(second, await StartAsync("x"));
+    }
+
     [Fact]
     public async Task A_retry_of_a_run_takes_the_follow_ups_last_and_the_innermost_of_them_first()
     {
