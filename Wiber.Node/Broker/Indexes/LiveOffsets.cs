@@ -32,13 +32,21 @@ internal sealed class LiveOffsets
     /// <summary>Appends a message; returns its block.</summary>
     public LiveBlock Add(KeyPlace message)
     {
-        long number = message.Offset / LiveBlock.Offsets;
-        if (_blocks.Count == 0 || _blocks[^1].Number < number)
-        {
-            _blocks.Add(default(LiveBlock) with { Number = number });
-        }
+        int position = OpenLast(message.Offset / LiveBlock.Offsets);
+        return Replace(position, _blocks[position].Add(message));
+    }
 
-        return Replace(_blocks.Count - 1, _blocks[^1].Add(message));
+    /// <summary>Appends one or more messages of a block that have the same size; returns the block.</summary>
+    public LiveBlock Add(long number, ulong bits, int bytesEach)
+    {
+        int position = OpenLast(number);
+        LiveBlock block = _blocks[position];
+        return Replace(position, block with
+        {
+            Visible = block.Visible | bits,
+            Latest = block.Latest | bits,
+            LatestBytes = block.LatestBytes + (bytesEach * BitOperations.PopCount(bits)),
+        });
     }
 
     /// <summary>Marks a message as superseded; returns its block, or null if the message was removed before.</summary>
@@ -167,6 +175,16 @@ internal sealed class LiveOffsets
         }
 
         return position == 0 ? 0 : _blocks[position].FirstOffset;
+    }
+
+    private int OpenLast(long number)
+    {
+        if (_blocks.Count == 0 || _blocks[^1].Number < number)
+        {
+            _blocks.Add(default(LiveBlock) with { Number = number });
+        }
+
+        return _blocks.Count - 1;
     }
 
     private LiveBlock Replace(int position, LiveBlock block)

@@ -28,7 +28,7 @@ internal sealed partial class PartitionState
         lock (_gate)
         {
             long front = Front;
-            RecordLive(Math.Max(kept.To, PlainFrom), kept.Messages, state);
+            RecordLive(Math.Max(kept.To, PlainFrom), state, (from, bytes) => Keep(kept.Messages, from, bytes, state.Changes));
             _row = _row with { Compaction = _row.Compaction!.Value.WithFront(kept.To) };
             Thin(kept with { From = front }, state.Changes);
         }
@@ -59,7 +59,7 @@ internal sealed partial class PartitionState
 
             if (offset >= PlainFrom)
             {
-                RecordLive(offset + 1, ListPlain(offset), state);
+                RecordLive(offset + 1, state, (from, bytes) => KeepAll(from, offset, bytes, state.Changes));
             }
             else
             {
@@ -68,16 +68,35 @@ internal sealed partial class PartitionState
         }
     }
 
-    private IEnumerable<KeptMessage> ListPlain(long to)
+    private void Keep(IEnumerable<KeptMessage> kept, long from, long averageBytes, BrokerChanges changes)
     {
-        for (long offset = Math.Max(PlainFrom, _row.FirstOffset); offset < to; offset++)
+        foreach ((long offset, int kibibytes) in kept.Where(message => message.Offset >= from && IsPlainRetained(message.Offset)))
         {
-            yield return new KeptMessage(offset, Kibibytes: 0);
+            long bytes = kibibytes == 0 ? averageBytes : Math.Clamp(averageBytes, (kibibytes - 1) * 1024L, kibibytes * 1024L);
+            AddWaiting(offset, bytes, changes);
         }
     }
 
-    /// <summary>Moves <see cref="PlainFrom"/> forward. Of the messages that it passes, only the given ones stay.</summary>
-    private void RecordLive(long to, IEnumerable<KeptMessage> kept, IPartitionContext state)
+    /// <summary>Works in whole blocks, because the first removal can pass all messages of the partition.</summary>
+    private void KeepAll(long from, long to, long averageBytes, BrokerChanges changes)
+    {
+        for (long number = from / LiveBlock.Offsets; number * LiveBlock.Offsets < to; number++)
+        {
+            LiveBlock block = default(LiveBlock) with { Number = number };
+            ulong bits = FindHoles(block.FirstOffset, block.FirstOffset + LiveBlock.Offsets)
+                .Aggregate(block.Mask(from, to), static (left, hole) => left & ~LiveBlock.BitOf(hole));
+            if (bits != 0)
+            {
+                changes.Compaction.Note(Topic, Partition, _live!.Add(number, bits, (int)Math.Max(averageBytes, 1)));
+            }
+        }
+    }
+
+    /// <summary>Moves <see cref="PlainFrom"/> forward.</summary>
+    /// <param name="to">The new value.</param>
+    /// <param name="state">Receives the changes.</param>
+    /// <param name="keep">Adds the passed messages that stay, given the first passed offset and their average size.</param>
+    private void RecordLive(long to, IPartitionContext state, Action<long, long> keep)
     {
         state.Changes.Note(this);
         long from = Math.Max(PlainFrom, _row.FirstOffset);
@@ -89,11 +108,7 @@ internal sealed partial class PartitionState
                 / ((end?.BaseOffset ?? _row.EndOffset) - first.BaseOffset);
             _row = _row with { Compaction = _row.Compaction.GetValueOrDefault(), Unindexed = new UnindexedTail(from) };
             _live ??= new LiveOffsets();
-            foreach ((long offset, int kibibytes) in kept.Where(message => message.Offset >= from && IsPlainRetained(message.Offset)))
-            {
-                long bytes = kibibytes == 0 ? averageBytes : Math.Clamp(averageBytes, (kibibytes - 1) * 1024L, kibibytes * 1024L);
-                AddWaiting(offset, bytes, state.Changes);
-            }
+            keep(from, averageBytes);
         }
 
         _row = _row with { Unindexed = new UnindexedTail(to) };

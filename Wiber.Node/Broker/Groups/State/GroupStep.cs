@@ -25,7 +25,7 @@ internal sealed class GroupStep(GroupTable table, ITopicPartitions topics, LogIn
     /// <summary>The entry's time.</summary>
     public long TimestampUs { get; } = timestampUs;
 
-    /// <summary>The number of further jobs that a trim ends at once, in all queues and partitions of a topic.</summary>
+    /// <summary>The number of further jobs that a trim or compaction ends at once, in all queues and partitions of a topic.</summary>
     public int ExpiriesLeft { get; set; } = table.Bounds.RowsPerEntry;
 
     /// <summary>What was done to which groups.</summary>

@@ -60,7 +60,7 @@ internal sealed partial class RunTable
 
     /// <summary>
     /// Whether a job is a follow-up whose counts are missing or outdated. They are outdated if it, or another job of its run, has
-    /// ended and runs again.
+    /// ended and runs again. While members are left to update, that is not known of any run.
     /// </summary>
     public bool MustWait(long owner, JobId job)
     {
@@ -74,7 +74,8 @@ internal sealed partial class RunTable
         _withoutMembers = new JobStretch(owner, position, next?.Key.Order ?? long.MaxValue);
         return next?.Key.Order == position
             && RunMember.Decode(next.Value.Value!) is { IsFollowUp: true } member && IsLive(member.Root)
-            && (member.IsHeld || member.Outcome != RunOutcome.Unfinished || member.AwaitedGeneration != FindParent(member)!.Generation);
+            && (member.IsHeld || member.Outcome != RunOutcome.Unfinished || member.AwaitedGeneration != FindParent(member)!.Generation
+                || HasStale);
     }
 
     /// <summary>Begins a new <see cref="StoredRun.Generation"/> of each run that contains a member.</summary>

@@ -64,11 +64,15 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
     public override void EndRemoved(int topic, JobId? deleted)
     {
         IEnumerable<JobId> ids = deleted is { } only ? [only] : Queue.ListInBackoff(topic).Take(Bounds.RowsReadPerEntry);
-        foreach (JobId id in ids.ToArray())
+
+        // A job that is left ends with its lease, after its backoff.
+        bool isBounded = deleted is null && Step.Table.Supports(ClusterFeature.JobConditions);
+        foreach (JobId id in ids.ToArray().TakeWhile(_ => !isBounded || Step.ExpiriesLeft > 0))
         {
             if (Queue.FindSpan(id) is { State: { Holder: null, IsRecord: false } } job && FindRemoval(id) is { } phase)
             {
                 End(job, phase);
+                Step.ExpiriesLeft--;
             }
         }
     }

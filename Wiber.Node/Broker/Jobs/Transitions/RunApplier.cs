@@ -211,7 +211,9 @@ internal sealed class RunApplier(GroupStep step)
             IsHeld = outcome == RunOutcome.Unfinished && (member.IsHeld || job?.State is { IsHeld: true }),
             WasDead = member.WasDead || (HasConditions && member.Outcome == RunOutcome.Dead && outcome != RunOutcome.Dead),
         };
-        if (HasConditions && outcome == RunOutcome.Unfinished && member.Outcome != RunOutcome.Unfinished)
+
+        // If the update was postponed, the job may have run again and ended since.
+        if (HasConditions && member.Outcome != RunOutcome.Unfinished && outcome != member.Outcome && outcome != RunOutcome.Cancelled)
         {
             Runs.NoteRerun(member);
         }

@@ -152,9 +152,8 @@ internal sealed partial class QueueModel
         ReleasedCount += released.Length;
     }
 
-    /// <summary>While the counts lag, the run may not know yet that one of its jobs runs again.</summary>
     private void CheckAwaited(LogIndex index, ModelJob job) => Check.That(
-        _lags || FindMember(job) is not { IsOutdated: true }, $"entry {index} leases {job.Id} with outdated counts of its run");
+        FindMember(job) is not { IsOutdated: true }, $"entry {index} leases {job.Id} with outdated counts of its run");
 
     /// <summary>
     /// A job without its message is unfinished until the queue reaches it, which it may do at any time, and is then cancelled. That

@@ -35,20 +35,24 @@ internal sealed class JobBench : IDisposable
 
     public void Join() => Node.Apply(new JoinGroup(ModelWorld.Queue, Worker, "", 10_000, [ModelWorld.Topic]) { IsQueue = true });
 
-    public void Start(string name, int? delayMs = null, string? parent = null, bool waits = false)
+    public void Start(string name, int? delayMs = null, string? parent = null, bool waits = false, string? key = null)
     {
         RunLink? link = parent is null ? null : new($"{ModelWorld.Queue}/{parent}", 0, _jobs[parent].Offset, waits);
-        _jobs[name] = new JobId(new(Topic.Number, 0), Node.Start(0, [new TestMessage(name)], delayMs, link)[0].Offset);
+        _jobs[name] = new JobId(new(Topic.Number, 0), Node.Start(0, [new TestMessage(name, Key: key)], delayMs, link)[0].Offset);
     }
 
-    /// <summary>Leases every job that may run, after the leader's background work, and returns their names in order.</summary>
-    public string LeaseAll()
+    /// <summary>Leases every job that may run, by default after the leader's background work, and returns their names in order.</summary>
+    public string LeaseAll(bool maintains = true)
     {
         var leased = new List<JobId>();
         for (int count = -1; count < Node.Log.Count;)
         {
             count = Node.Log.Count;
-            Maintain();
+            if (maintains)
+            {
+                Maintain();
+            }
+
             QueueOutlook outlook = Node.Broker.Jobs.Foresee(Poll, Node.Clocks.Timestamp, out _)!;
             JobScan? scan = outlook.Backlogs is [var backlog] ? Node.Broker.ScanJobs(ModelWorld.Queue, backlog, 100) : null;
             if (scan is not null || outlook.AvailableCount > 0)
@@ -75,11 +79,15 @@ internal sealed class JobBench : IDisposable
         }
     }
 
+    public void Report(JobResultKind kind, params string[] names) =>
+        Assert.Empty(Send(Poll with { Results = Array.ConvertAll(names, name => new JobResult(_jobs[name], 1, kind)) }).Rejected);
+
     public void Acknowledge(params string[] names) => Report(JobResultKind.Acknowledged, names);
 
     public void Fail(string name) => Send(Poll with { Failures = [new FailedAttempt(_jobs[name], 0) { Error = "failed" }] });
 
-    public void Kill(string name) => Report(JobResultKind.DeadLettered, name);
+    public void Kill(string name, JobId? letter = null) =>
+        Assert.Empty(Send(Poll with { Results = [new JobResult(_jobs[name], 1, JobResultKind.DeadLettered) { Letter = letter }] }).Rejected);
 
     public void Retry(string name) => Node.Apply(new SteerJobs(ModelWorld.Queue) { Retried = [_jobs[name]] });
 
@@ -116,9 +124,6 @@ internal sealed class JobBench : IDisposable
     public StoredRun FindRun(string name) => Node.Broker.Jobs.ReadRuns(runs => runs.Find($"{ModelWorld.Queue}/{name}").Single());
 
     public void Dispose() => Node.Dispose();
-
-    private void Report(JobResultKind kind, params string[] names) =>
-        Assert.Empty(Send(Poll with { Results = Array.ConvertAll(names, name => new JobResult(_jobs[name], 1, kind)) }).Rejected);
 
     private QueueOutcome Send(ExchangeJobs command)
     {

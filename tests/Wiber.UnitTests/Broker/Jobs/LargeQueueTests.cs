@@ -1,5 +1,7 @@
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.UnitTests.Broker.Jobs.Model;
 
@@ -36,6 +38,54 @@ public sealed class LargeQueueTests : IDisposable
         _bench.Maintain();
 
         Assert.Equal((0, Jobs), (_bench.Counts.Waiting, _bench.Counts.Totals.Expired));
+    }
+
+    [Theory]
+    [InlineData(ClusterVersion.JobRows, 4)]
+    [InlineData(ClusterVersion.Newest, 2)]
+    public void A_compaction_leaves_the_jobs_beyond_its_budget_to_their_leases(int version, int endedAtOnce)
+    {
+        using var bench = new JobBench(version, rowsPerEntry: 2);
+        bench.Node.Apply(new AlterTopic(ModelWorld.Topic, bench.Topic.Config with { Compaction = new(HasRetention: false, 0, 0) }));
+        string[] keys = ["a", "b", "c", "d"];
+        Array.ForEach(keys, key => bench.Start(key, key: key));
+        bench.LeaseAll();
+        Array.ForEach(keys, bench.Fail);
+        Array.ForEach(keys, key => bench.Start($"new-{key}", key: key));
+
+        bench.Node.Apply(new CompactPartitions([new CompactionStep(bench.Topic.Number, 0, 8, 0)]));
+
+        Assert.Equal(endedAtOnce, bench.Counts.Totals.Cancelled);
+        Assert.Equal(keys[endedAtOnce..].Concat(keys[..endedAtOnce].Select(key => $"new-{key}")), bench.LeaseAll().Split(' '));
+        Array.ForEach(keys[endedAtOnce..], key => bench.Report(JobResultKind.Removed, key));
+        Assert.Equal(4, bench.Counts.Totals.Cancelled);
+        Assert.Equal(string.Join(' ', keys[endedAtOnce..].Select(key => $"new-{key}")), bench.LeaseAll());
+    }
+
+    [Fact]
+    public void The_removal_of_a_letter_keeps_exactly_the_other_letters()
+    {
+        _bench.Node.Apply(new CreateTopic(ModelWorld.DeadTopic, TopicDefaults.Of(ModelWorld.DeadTopic, partitions: 1)));
+        _bench.Node.Publish(ModelWorld.DeadTopic, 0, [.. Enumerable.Repeat(new TestMessage("letter"), Jobs)]);
+        var letters = new TopicPartition(_bench.Node.Broker.FindTopic(ModelWorld.DeadTopic)!.Number, 0);
+        int[] deleted = [5, 63, .. Enumerable.Range(128, 65), 301, 390];
+        Array.ForEach(deleted, offset => _bench.Node.Apply(new DeleteMessage(letters.Topic, 0, offset)));
+
+        // The second removal continues in the block of the first.
+        int[] removed = [300, 330];
+        foreach (int offset in removed)
+        {
+            _bench.Start($"{offset}");
+            _bench.LeaseAll();
+            _bench.Kill($"{offset}", new JobId(letters, offset));
+            _bench.Retry($"{offset}");
+        }
+
+        _bench.Restore();
+        int[] left = [.. Enumerable.Range(0, Jobs).Except(deleted).Except(removed)];
+        MessageBroker broker = _bench.Node.Broker;
+        Assert.Equal(left, Enumerable.Range(0, Jobs).Where(offset => broker.FindMessage(ModelWorld.DeadTopic, 0, offset) is not null));
+        Assert.Equal(left.Length, broker.FindTopic(ModelWorld.DeadTopic)!.Partitions[0].MessageCount);
     }
 
     [Fact]

@@ -65,6 +65,35 @@ public sealed class RerunTests
         Assert.Equal(new RunCounts(0, Done: 1, Dead: 1, 0), bench.FindAwaited("job"));
     }
 
+    /// <summary>The reset leaves the row to a later entry. The summary is before its offset, and is either in line or only due.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_released_follow_up_waits_for_a_reset_that_its_run_has_not_counted_yet(bool isInLine)
+    {
+        using var bench = new JobBench(rowsPerEntry: 4);
+        string[] others = [.. Enumerable.Range(0, 30).Select(i => $"other{i}")];
+        bench.Start("noon");
+        bench.Start("night");
+        bench.Start("summary", parent: "night", waits: true);
+        Array.ForEach(others, name => bench.Start(name, parent: "noon"));
+        bench.Start("row", parent: "night");
+        bench.LeaseAll();
+        bench.Acknowledge(["noon", "night", "row", .. others]);
+        if (isInLine)
+        {
+            bench.Maintain();
+        }
+
+        bench.Reset(offset: 3);
+        Assert.True(bench.FindRun("night") is { Generation: 0, Counts.Done: 2 });
+
+        Assert.DoesNotContain("summary", bench.LeaseAll(maintains: false), StringComparison.Ordinal);
+        bench.Kill("row");
+        Assert.Equal("summary", bench.LeaseAll());
+        Assert.Equal(new RunCounts(0, Done: 1, Dead: 1, 0), bench.FindAwaited("summary"));
+    }
+
     [Fact]
     public void A_run_keeps_how_many_jobs_died_after_they_are_cancelled()
     {

@@ -103,22 +103,19 @@ internal sealed class ModelFamilies(ModelWorld world)
     }
 
     /// <summary>Derives the outcomes from the jobs, ends the waits that must have ended, and compares the runs.</summary>
-    public void Follow()
+    /// <param name="early">A worker that leases first if an entry has left work on runs to later entries, or null.</param>
+    public void Follow(ModelWorker? early = null)
     {
-        Maintain(nowUs: 0);
         var heldBefore = Members.ToDictionary(each => each, each => each.HeldCount);
-        foreach (ModelMember member in Members)
+        FollowOutcomes();
+        if (early is not null && world.Broker.Jobs.HasUpkeep(new MaintainRuns(0)))
         {
-            RunOutcome outcome = OutcomeOf(member);
-            for (ModelMember? run = member; run is not null && outcome == RunOutcome.Unfinished && member.Outcome != outcome; run = run.Parent)
-            {
-                Array.ForEach([.. run.Children.Values], child => child.Job.MustWait = child.Job.IsFollowUp);
-            }
-
-            (member.Outcome, member.HasDied) = (outcome, member.HasDied || outcome == RunOutcome.Dead);
-            member.IsHeld = outcome == RunOutcome.Unfinished && (member.IsHeld || member.Job.Current.IsHeld);
+            world.Note("a lease before the upkeep of runs");
+            early.Lease(max: 3, countsMayLag: true);
+            FollowOutcomes();
         }
 
+        Maintain(nowUs: 0);
         foreach (ModelMember parent in
             Members.Where(each => each.HeldCount > 0 && each.HeldCount == each.Counts.Unfinished).ToArray())
         {
@@ -138,6 +135,21 @@ internal sealed class ModelFamilies(ModelWorld world)
         foreach (ModelMember parent in Members.Where(each => each.Children.Count > 0))
         {
             Compare(parent);
+        }
+    }
+
+    private void FollowOutcomes()
+    {
+        foreach (ModelMember member in Members)
+        {
+            RunOutcome outcome = OutcomeOf(member);
+            for (ModelMember? run = member; run is not null && outcome == RunOutcome.Unfinished && member.Outcome != outcome; run = run.Parent)
+            {
+                Array.ForEach([.. run.Children.Values], child => child.Job.MustWait = child.Job.IsFollowUp);
+            }
+
+            (member.Outcome, member.HasDied) = (outcome, member.HasDied || outcome == RunOutcome.Dead);
+            member.IsHeld = outcome == RunOutcome.Unfinished && (member.IsHeld || member.Job.Current.IsHeld);
         }
     }
 

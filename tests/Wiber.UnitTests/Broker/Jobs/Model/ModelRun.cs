@@ -29,7 +29,7 @@ internal sealed class ModelRun(ModelWorld world)
         {
             (step == upgradeStep ? _operator.Upgrade : world.Pick(operations)!)();
             _retention.Follow();
-            _families.Follow();
+            _families.Follow(early: world.Chance(50) ? Worker : null);
             _comparer.Compare();
         }
 

@@ -55,7 +55,7 @@ internal sealed class ModelWorker(string name, ModelWorld world)
     }
 
     /// <summary>Scans in small steps until it gets a job. An idle worker must get one if any can run.</summary>
-    public bool Lease(int max)
+    public bool Lease(int max, bool countsMayLag = false)
     {
         EnsureMember();
         bool isIdle = Held.Length == 0;
@@ -69,7 +69,7 @@ internal sealed class ModelWorker(string name, ModelWorld world)
             outcome = scan is null && outlook.AvailableCount == 0
                 ? new QueueOutcome([], _after)
                 : Send(Poll with { Max = max, Scan = scan });
-            hasHeld = FollowHolds();
+            hasHeld = FollowHolds(countsMayLag);
         }
         while (outcome.Jobs.Count == 0 && (outcome.IsScanApplied || hasHeld));
 
@@ -164,12 +164,15 @@ internal sealed class ModelWorker(string name, ModelWorld world)
         Model.RejectLetter(job, delayMs);
     }
 
-    /// <summary>A lease holds the follow-ups with outdated counts that it would have taken. Which those are is its choice.</summary>
-    private bool FollowHolds()
+    /// <summary>
+    /// A lease holds the follow-ups that it would have taken if their counts are outdated or may lag. Which those are is its choice.
+    /// </summary>
+    private bool FollowHolds(bool countsMayLag)
     {
         ModelJob[] held =
         [
-            .. Model.Current.Where(job => job is { First.MustWait: true, IsUnfinished: true, Turn: not null, Worker: null }
+            .. Model.Current.Where(job => job is { IsUnfinished: true, Turn: not null, Worker: null }
+                && (job.First.MustWait || (countsMayLag && job.First.IsFollowUp))
                 && world.Broker.Jobs.TryFindJobs(ModelWorld.Queue, jobs => jobs.Find(job.Position), out FoundJob found)
                 && found.State is { IsDeferred: true }),
         ];
