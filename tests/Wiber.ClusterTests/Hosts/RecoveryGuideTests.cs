@@ -80,7 +80,8 @@ public sealed class RecoveryGuideTests(ITestOutputHelper output)
         await RunAsync(shell, "ssh a.example.org wiber start n1");
         await TestCluster.WaitUntilAsync(
             () => Task.FromResult(
-                File.ReadAllText(hosts.PathOn("a.example.org", "data/n1/logs/console.log")).Contains("may have newer data", StringComparison.Ordinal)),
+                File.ReadAllText(hosts.PathOn("a.example.org", "data/n1/logs/console.log"))
+                    .Contains("may have newer data", StringComparison.Ordinal)),
             "the restored node to wait");
 
         // Without a marker, the calls of the members do.
