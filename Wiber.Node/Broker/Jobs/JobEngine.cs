@@ -21,7 +21,7 @@ internal sealed class JobEngine(IGroupState groups)
     {
         ExchangeJobs exchange => QueueApplier.Exchange(step, exchange),
         MaintainQueue maintain => new SteeringApplier(step).Change(maintain, jobs => jobs.Maintain(maintain)),
-        RestoreDeadJobs restore => new SteeringApplier(step).Change(restore, jobs => jobs.Restore(restore)),
+        RestoreDeadJobs restore => LegacyJobs.Restore(step, restore),
         SteerJobs steer => new SteeringApplier(step).Steer(steer),
         LimitQueue limit => new SteeringApplier(step).Limit(limit),
         _ => throw new InvariantException($"internal error: no handler applies the group command {command.GetType().Name}"),

@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs.Rows.Legacy;
 using Wiber.Node.Broker.Jobs.Transitions;
@@ -12,6 +13,10 @@ internal static class LegacyJobs
     public static JobLedger OpenLedger(GroupStep step, GroupEdit edit) =>
         step.Table.Supports(ClusterFeature.JobRows) ? new JobTransitions(step, edit) : new InMemoryLedger(step, edit);
 
+    /// <summary>Gives rows to the dead jobs that the older rules have forgotten.</summary>
+    public static GroupOutcome Restore(GroupStep step, RestoreDeadJobs command) =>
+        new SteeringApplier(step).Change(command, jobs => new RowAdoption(jobs).Restore(command));
+
     /// <summary>Moves the jobs of every queue to rows, when the cluster gains <see cref="ClusterFeature.JobRows"/>.</summary>
     public static void AdoptRows(GroupStep step)
     {
@@ -23,7 +28,7 @@ internal static class LegacyJobs
                     .OrderBy(record => record.Id, JobId.Order).ToLookup(record => record.Id.Offset == EndedJobs.HorizonOffset);
                 jobs.Edit.SetDeadCount(Math.Max(0, group.Queue.DeadCount - group.Queue.Ended.CountRecords(JobPhase.Dead)));
                 jobs.Edit.RemoveRecords(byHorizon.SelectMany(records => records).Select(record => record.Id));
-                jobs.Adopt(
+                new RowAdoption(jobs).Adopt(
                     [.. byHorizon[false]],
                     byHorizon[true].ToDictionary(record => record.Id.Partition, record => record.State.Details.End));
             });

@@ -107,6 +107,15 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
         }
     }
 
+    /// <summary>Adds the row of a job that has had its state elsewhere, so that no key, total or run is affected.</summary>
+    public void Adopt(JobId id, JobState state) => AddRow(new JobSpan(id, WithRecord(id, state, isInMemory: false)));
+
+    public void SetHorizon(TopicPartition partition, long offset)
+    {
+        RowsOf(partition)[JobMark.Horizon, partition.Partition] = offset + 1;
+        _doneNeedsRowBefore = null;
+    }
+
     /// <summary>Whether a job is the first unfinished one of its key.</summary>
     private static bool HoldsKey(JobState? state) =>
         state is { Key: not 0, IsRecord: false, IsDeferred: false, Phase: not (JobPhase.Blocked or JobPhase.Unscanned) };
@@ -320,12 +329,6 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
     private void CountAhead(JobSpan row, int sign) =>
         RowsOf(row.Id.Partition)[JobMark.Ahead, row.Id.Partition.Partition] +=
             sign * row.CountBetween(Touch(row.Id.Partition), long.MaxValue);
-
-    private void SetHorizon(TopicPartition partition, long offset)
-    {
-        RowsOf(partition)[JobMark.Horizon, partition.Partition] = offset + 1;
-        _doneNeedsRowBefore = null;
-    }
 
     private void RaiseHorizon(TopicPartition partition, long offset) =>
         SetHorizon(partition, Math.Max(offset, Queue.FindHorizon(partition) ?? 0));

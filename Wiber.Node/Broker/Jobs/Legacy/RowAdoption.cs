@@ -1,19 +1,22 @@
 using Wiber.Client.Api;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs.Rows;
+using Wiber.Node.Broker.Jobs.Transitions;
 using Wiber.Node.Broker.Model;
 
-namespace Wiber.Node.Broker.Jobs.Transitions;
+namespace Wiber.Node.Broker.Jobs.Legacy;
 
-// Gives rows to the jobs of a queue from before cluster version 8.
-internal sealed partial class JobTransitions
+/// <summary>Gives rows to the jobs of a queue from before cluster version 8.</summary>
+internal sealed class RowAdoption(JobTransitions jobs)
 {
+    private JobQueue Queue => jobs.Queue;
+
     /// <summary>Gives rows to the jobs that an older cluster version kept in memory.</summary>
     public void Adopt(IReadOnlyList<JobSpan> records, IReadOnlyDictionary<TopicPartition, long> horizons)
     {
         foreach ((TopicPartition partition, long horizon) in horizons.OrderBy(each => each.Key))
         {
-            SetHorizon(partition, horizon);
+            jobs.SetHorizon(partition, horizon);
         }
 
         foreach ((JobId id, JobState state) in records)
@@ -25,7 +28,7 @@ internal sealed partial class JobTransitions
                 JobPhase.CancelledAhead => state with { Phase = JobPhase.Cancelled },
                 _ => state,
             };
-            AddRow(new JobSpan(id, WithRecord(id, row, isInMemory: false)));
+            jobs.Adopt(id, row);
         }
 
         // From the end of each key's line, so that no job is the first of its key for a moment.
@@ -34,8 +37,8 @@ internal sealed partial class JobTransitions
             if (job.PreviousOfKey is not null || job.State.Phase is JobPhase.Retrying or JobPhase.Postponed)
             {
                 JobState state = job.PreviousOfKey is null ? job.State : job.State with { Phase = JobPhase.Blocked };
-                Edit.RemoveJob(job);
-                AddRow(new JobSpan(job.Id, WithRecord(job.Id, state, isInMemory: false)));
+                jobs.Edit.RemoveJob(job);
+                jobs.Adopt(job.Id, state);
             }
         }
 
@@ -61,8 +64,8 @@ internal sealed partial class JobTransitions
         {
             var note = new JobNote { Error = job.Error, Link = command.Letters with { Offset = job.LetterOffset } };
             var state = new JobState { Phase = JobPhase.Dead, Attempts = job.Attempts, TimeUs = job.TimeUs, Note = note };
-            AddRow(new JobSpan(job.Id, WithRecord(job.Id, state, isInMemory: false)));
-            Edit.SetDeadCount(Math.Max(0, Queue.DeadCount - 1));
+            jobs.Adopt(job.Id, state);
+            jobs.Edit.SetDeadCount(Math.Max(0, Queue.DeadCount - 1));
         }
 
         if (command.Jobs.Count == 0)
@@ -76,15 +79,15 @@ internal sealed partial class JobTransitions
     /// <summary>Notes the partitions that can have letters of forgotten jobs: the default ones, and those with a known letter.</summary>
     private void NoteOldLetters(JobRows rows)
     {
-        string? topic = Step.Topics.FindName(rows.Topic);
+        string? topic = jobs.Step.Topics.FindName(rows.Topic);
         IEnumerable<TopicPartition> defaults =
             from name in (string[])[topic + DeadLetter.TopicSuffix, $"{topic}.fallback{DeadLetter.TopicSuffix}"]
-            let letters = Step.Topics.FindTopic(name)
+            let letters = jobs.Step.Topics.FindTopic(name)
             from partition in Enumerable.Range(0, letters?.PartitionCount ?? 0)
             select new TopicPartition(letters!.Value.Topic, partition);
         foreach (TopicPartition partition in defaults.Union(rows.ListScopes(JobList.ByLetter).Select(JobRows.PartitionOf)))
         {
-            rows[JobMark.OldLetters, JobRows.ScopeOf(partition)] = Step.Topics.FindBounds(partition)?.EndOffset ?? 0;
+            rows[JobMark.OldLetters, JobRows.ScopeOf(partition)] = jobs.Step.Topics.FindBounds(partition)?.EndOffset ?? 0;
         }
     }
 
@@ -93,7 +96,7 @@ internal sealed partial class JobTransitions
     {
         if (Queue.DeadCount > 0 && Queue.ListOldLetters().All(letters => letters.UnclearCount > 0))
         {
-            Edit.SetDeadCount(0);
+            jobs.Edit.SetDeadCount(0);
         }
     }
 }
