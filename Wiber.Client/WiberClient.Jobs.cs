@@ -196,15 +196,17 @@ public sealed partial class WiberClient
     internal async Task<JobPage> PollJobsAsync(string queue, JobFilter filter, string? after, int limit, CancellationToken cancellationToken)
     {
         JobPage page = await FindJobsAsync(queue, filter, after, limit, cancellationToken).ConfigureAwait(false);
-        if (page is { Jobs.Count: 0, Next: null } && filter.Id is { } name && name.AsSpan().ContainsAny('@', '/', JobNames.Ellipsis))
+        if (filter.Id is { } name && name.AsSpan().ContainsAny('@', '/', JobNames.Ellipsis)
+            && (page is { Jobs.Count: 0, Next: null } || JobNames.ParseHandle(name) is not null))
         {
             try
             {
-                JobRange found = await new Consuming.Queues.JobLookup(this, queue).FindAsync(name, cancellationToken).ConfigureAwait(false);
-                QueueJob job = await PollJobAsync(queue, found, cancellationToken).ConfigureAwait(false);
-                return job.Status != JobStatus.Unknown && (filter.State ?? job.State) == job.State ? new JobPage { Jobs = [job] } : page;
+                if (await new JobLookup(this, queue).TryReadAsync(name, cancellationToken).ConfigureAwait(false) is { } job)
+                {
+                    page = new JobPage { Jobs = (filter.State ?? job.State) == job.State ? [job] : [] };
+                }
             }
-            catch (WiberApiException error) when (error.Code is WiberErrorCodes.UnknownJob or WiberErrorCodes.UnknownTopic)
+            catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownJob)
             {
                 return page;
             }

@@ -105,8 +105,8 @@ public static class Shown
     }
 
     /// <summary>
-    /// Wraps a text between words, and drops the middle of a word that exceeds the width. PowerShell would break words, in most
-    /// cultures even short ones. The build applies it to the tables that wrap.
+    /// Wraps a text between words, and continues a word that exceeds the width on the next line. PowerShell would break words, in
+    /// most cultures even short ones. The build applies it to the tables that wrap.
     /// </summary>
     public static string Wrap(object? value, int width)
     {
@@ -114,9 +114,8 @@ public static class Shown
         foreach (string line in TextOf(value).Split('\n'))
         {
             int start = wrapped.Length;
-            foreach (string whole in line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            foreach (string word in line.Split(' ', StringSplitOptions.RemoveEmptyEntries).SelectMany(each => Split(each, width)))
             {
-                string word = JobNames.Shorten(whole, width);
                 if (wrapped.Length > start)
                 {
                     bool fits = wrapped.Length - start + 1 + word.Length <= width;
@@ -131,6 +130,17 @@ public static class Shown
         }
 
         return wrapped.ToString().TrimEnd();
+    }
+
+    /// <summary>Splits a word into pieces of at most a width, without splitting a surrogate pair.</summary>
+    private static IEnumerable<string> Split(string word, int width)
+    {
+        for (int start = 0, end; start < word.Length; start = end)
+        {
+            end = Math.Min(word.Length, start + Math.Max(width, 2));
+            end -= end < word.Length && char.IsLowSurrogate(word[end]) ? 1 : 0;
+            yield return word[start..end];
+        }
     }
 
     private static string TextOf(object? value) => Argument.Base(value) is null or byte[] ? "" : PSObject.AsPSObject(value).ToString();

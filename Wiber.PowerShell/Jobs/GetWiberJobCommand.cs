@@ -7,6 +7,7 @@ using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Jobs;
 
@@ -172,9 +173,16 @@ public sealed class GetWiberJobCommand : ClusterCommand
             WriteJobs(connection, name);
         }
         catch (WiberApiException error)
-            when (error.Code == WiberErrorCodes.UnknownGroup && Id is null && JobSearch.IsIndirect(name))
+            when (error.Code == WiberErrorCodes.UnknownGroup && Id is null && Topic is null && Piped?.Message is null)
         {
-            QueueJob job = JobSearch.FindInAnyQueue(this, name);
+            QueueJob? job = JobSearch.IsIndirect(name)
+                ? JobSearch.FindInAnyQueue(this, name)
+                : Await(token => JobLookup.FindUnlessQueueAsync(connection.Client, name, token));
+            if (job is null)
+            {
+                throw;
+            }
+
             if (Matches(job))
             {
                 Write(connection, job);
@@ -201,13 +209,16 @@ public sealed class GetWiberJobCommand : ClusterCommand
     private void WriteJobs(ClusterConnection connection, string queue)
     {
         long before = _count;
-        foreach (QueueJob job in Find(connection, queue))
+        string? name = Piped?.Message is null && (After ?? Before ?? Run) is null ? Id : null;
+
+        // Only after -Id does an ID take precedence over a handle.
+        bool isHandle = name is not null && JobNames.ParseHandle(name) is not null && EngineInternals.IsPositional(this, nameof(Id));
+        foreach (QueueJob job in isHandle ? [] : Find(connection, queue))
         {
             Write(connection, job);
         }
 
-        if (_count == before && Piped?.Message is null && (After ?? Before ?? Run) is null && Id is not null
-            && JobSearch.FindIndirect(this, queue, Id) is { } named && Matches(named))
+        if (_count == before && name is not null && JobSearch.FindIndirect(this, queue, name) is { } named && Matches(named))
         {
             Write(connection, named);
         }

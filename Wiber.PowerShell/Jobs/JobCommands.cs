@@ -9,6 +9,7 @@ using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Handlers;
 using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Jobs;
 
@@ -38,6 +39,8 @@ public sealed class StopWiberJobCommand : RunCommand
     public SwitchParameter PassThru { get; set; }
 
     internal override string Operation => "Cancel";
+
+    internal override Func<QueueJob, bool> CanChange => job => job.CanCancel;
 
     internal override bool ReturnsJobs => PassThru;
 
@@ -70,6 +73,8 @@ public sealed class RestartWiberJobCommand : RunCommand
     public SwitchParameter PassThru { get; set; }
 
     internal override string Operation => "Retry";
+
+    internal override Func<QueueJob, bool> CanChange => job => job.CanRetry;
 
     internal override bool ReturnsJobs => PassThru;
 
@@ -266,6 +271,9 @@ public abstract class JobCommand : ClusterCommand
     /// <summary>The action to confirm, or null if the cmdlet changes nothing.</summary>
     internal virtual string? Operation => null;
 
+    /// <summary>Whether <see cref="Operation"/> can change a job.</summary>
+    internal virtual Func<QueueJob, bool>? CanChange => null;
+
     internal virtual bool ReturnsJobs => true;
 
     internal virtual bool RequiresKeyMatch => false;
@@ -283,7 +291,15 @@ public abstract class JobCommand : ClusterCommand
             }
 
             Queue = Queue.Length > 0 ? Queue : JobSearch.FindInAnyQueue(this, Id!).Queue;
-            ProcessMatches(connection, Id);
+            if (EngineInternals.IsPositional(this, nameof(Id)))
+            {
+                Add(connection, JobSearch.Find(this, Queue, Id!), Id);
+            }
+            else
+            {
+                ProcessMatches(connection, Id);
+            }
+
             return;
         }
 
@@ -331,9 +347,7 @@ public abstract class JobCommand : ClusterCommand
             return;
         }
 
-        QueueJob job = (id is null ? null : JobSearch.FindIndirect(this, Queue, id)) ?? throw new CommandException(
-            NoMatch, $"queue {Queue} has no job with the {(id is null ? "key" : "ID")} \"{id ?? Key}\"", id ?? Key);
-        Add(connection, job.ToRange(), job.Id, job.WaitsFor);
+        Add(connection, id is null ? null : JobSearch.FindIndirect(this, Queue, id), id);
     }
 
     private protected virtual void ProcessMatches(ClusterConnection connection, string? id)
@@ -388,8 +402,9 @@ public abstract class JobCommand : ClusterCommand
                 name);
         }
 
-        Queue = JobSearch.FindInAnyQueue(this, name).Queue;
-        ProcessMatches(connection, name);
+        QueueJob job = JobSearch.FindInAnyQueue(this, name);
+        Queue = job.Queue;
+        Add(connection, job, name);
     }
 
     private void WriteResults(ClusterConnection connection, JobControl control, IReadOnlyList<QueueJob> states)
@@ -413,6 +428,13 @@ public abstract class JobCommand : ClusterCommand
                 WriteObject(job);
             }
         }
+    }
+
+    private void Add(ClusterConnection connection, QueueJob? found, string? name)
+    {
+        QueueJob job = found ?? throw new CommandException(
+            NoMatch, $"queue {Queue} has no job with the {(name is null ? "key" : "ID")} \"{name ?? Key}\"", name ?? Key);
+        Add(connection, job.ToRange(), job.Id, job.WaitsFor);
     }
 
     private void Add(ClusterConnection connection, JobRange job, string? id, string? waitsFor)

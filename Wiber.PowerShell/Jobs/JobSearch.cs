@@ -25,15 +25,18 @@ internal static class JobSearch
     public static QueueJob FindInAnyQueue(ClusterCommand cmdlet, string name)
     {
         WiberClient client = cmdlet.Connect().Client;
-        return cmdlet.Await(token => JobLookup.FindInAnyQueueAsync(client, name, token))
+        return cmdlet.Await(token => JobLookup.FindInAnyQueueAsync(client, name, (cmdlet as JobCommand)?.CanChange, token))
             ?? throw new CommandException(JobCommand.NoMatch, $"no queue has a job \"{name}\"", name);
     }
 
-    /// <summary>Finds a job by a name that is not the ID of one. Returns null if there is none.</summary>
+    /// <summary>Finds a job of a queue. Returns null if there is none.</summary>
     /// <exception cref="WiberApiException">The name matches several jobs, or a request failed.</exception>
-    public static QueueJob? FindIndirect(ClusterCommand cmdlet, string queue, string name)
+    public static QueueJob? Find(ClusterCommand cmdlet, string queue, string name)
     {
-        WiberClient client = cmdlet.Connect().Client;
-        return IsIndirect(name) ? cmdlet.Await(token => new JobLookup(client, queue).TryReadAsync(name, token)) : null;
+        var lookup = new JobLookup(cmdlet.Connect().Client, queue, (cmdlet as JobCommand)?.CanChange);
+        return cmdlet.Await(token => lookup.TryReadAsync(name, token));
     }
+
+    /// <summary>Like <see cref="Find"/>, for a name that is not the ID of a job.</summary>
+    public static QueueJob? FindIndirect(ClusterCommand cmdlet, string queue, string name) => IsIndirect(name) ? Find(cmdlet, queue, name) : null;
 }

@@ -3,6 +3,7 @@ using System.Management.Automation;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Publishing;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
@@ -233,17 +234,11 @@ public sealed class StartWiberJobCommand : ClusterCommand
             ParentJob.NameOf($"{given.Properties[queue]?.Value}", $"{given.Properties[nameof(Id)]?.Value}");
     }
 
-    /// <summary>A node takes only QUEUE/ID, and reports a parent that does not exist.</summary>
     private string Resolve(string name)
     {
-        if (ParentJob.Split(name) is not null && JobNames.ParseHandle(name) is null
-            && !name.Contains(JobNames.Ellipsis, StringComparison.Ordinal))
-        {
-            return name;
-        }
-
-        QueueJob job = JobSearch.FindInAnyQueue(this, name);
-        return ParentJob.NameOf(job.Queue, job.Id ?? name);
+        WiberClient client = Connect().Client;
+        return Await(token => JobLookup.FindParentAsync(client, name, token))
+            ?? throw new CommandException(JobCommand.NoMatch, $"no queue has a job \"{name}\"", name);
     }
 
     private ParentJob? ReadParent() =>

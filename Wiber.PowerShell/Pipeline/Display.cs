@@ -9,8 +9,9 @@ internal static class Display
     /// Whether the cmdlet's output goes straight to PowerShell's formatter, so that no script sees the objects.
     /// </summary>
     public static bool IsDirect(PSCmdlet cmdlet) =>
-        EngineInternals.FindReceiver(cmdlet.CommandRuntime)?.MyInvocation.MyCommand.Name
-        is "Out-Default" or "Out-Host" or "Out-String" or "Format-Table" or "Format-List" or "Format-Wide";
+        !cmdlet.MyInvocation.BoundParameters.ContainsKey("OutVariable")
+        && EngineInternals.FindReceiver(cmdlet.CommandRuntime)?.MyInvocation.MyCommand.Name
+            is "Out-Default" or "Out-Host" or "Out-String" or "Format-Table" or "Format-List" or "Format-Wide";
 
     /// <summary>Whether the session is interactive. Only then does PowerShell load its line editor.</summary>
     public static bool HasPrompt(PSCmdlet cmdlet) => cmdlet.InvokeProvider.Item.Exists("Function:PSConsoleHostReadLine");

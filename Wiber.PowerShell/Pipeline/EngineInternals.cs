@@ -25,6 +25,7 @@ internal static class EngineInternals
     private static readonly List<(string Name, EngineFeatures Features)> Missing = [];
 
     private static readonly MemberInfo? PipedObject = Find(Core + "PSCmdlet", "CurrentPipelineObject", EngineFeatures.PipelineInput);
+    private static readonly MemberInfo? Positional = Find(Core + "PSBoundParametersDictionary", "BoundPositionally", default);
     private static readonly MemberInfo? OutputPipe = Find(Core + "MshCommandRuntime", "OutputPipe", Consumers);
     private static readonly MemberInfo? Processor = Find(Core + "MshCommandRuntime", "PipelineProcessor", Consumers);
     private static readonly MemberInfo? Response = Find(Core + "MshCommandRuntime", "lastShouldProcessContinueStatus", Consumers);
@@ -98,6 +99,10 @@ internal static class EngineInternals
 
     /// <summary>A hidden parameter would also receive the object, but then every object would bind to every cmdlet.</summary>
     public static PSObject? PipedObjectOf(PSCmdlet cmdlet) => (PSObject?)Read(cmdlet, PipedObject);
+
+    /// <summary>Whether an argument was given without the name of its parameter.</summary>
+    public static bool IsPositional(PSCmdlet cmdlet, string parameter) =>
+        ReadAll(cmdlet.MyInvocation.BoundParameters, Positional).Contains(parameter);
 
     public static IScriptExtent? PositionOf(InvocationInfo call) => (IScriptExtent?)Read(call, Position);
 

@@ -13,7 +13,7 @@ internal static class QueuesText
     {
         var table = new TextTable("queue", "status", ">waiting", ">postponed", ">running", ">retrying", ">dead", ">done", ">workers")
         {
-            Optional = [">postponed", ">done"],
+            Optional = [">postponed"],
         };
         foreach (QueueSummary queue in queues)
         {
@@ -47,14 +47,15 @@ internal static class QueuesText
 
     /// <summary>Returns a queue's policy, after its status, counts and workers if they were read.</summary>
     public static IEnumerable<string> ToDetails(QueueDescription queue, QueueSummary? summary, Palette palette) =>
-        ListFields(queue, summary).SelectMany(field => palette.Label(field.Name, LabelWidth, field.Value));
+        ListFields(queue, summary, isTerminal: palette.Width is not null).SelectMany(field => palette.Label(field.Name, LabelWidth, field.Value));
 
-    private static IEnumerable<(string Name, string Value)> ListFields(QueueDescription queue, QueueSummary? summary)
+    private static IEnumerable<(string Name, string Value)> ListFields(QueueDescription queue, QueueSummary? summary, bool isTerminal)
     {
         static string Time(long? ms) => Quantity.Time(ms ?? 0);
 
         yield return ("queue", queue.Queue + (queue.Topic == queue.Queue ? "" : $", on topic {queue.Topic}"));
-        if ((queue.Paused ? $"paused; resume it with wiber queue resume {ShellQuote.Sh(queue.Queue)}" : summary?.Status) is { } status)
+        string? paused = queue.Paused ? $"paused; resume it with wiber queue resume {ShellQuote.Sh(queue.Queue)}" : null;
+        if (isTerminal && (paused ?? summary?.Status) is { } status)
         {
             yield return ("status", status);
         }
@@ -79,6 +80,11 @@ internal static class QueuesText
         if (policy.MaxRunning is { } limit)
         {
             yield return ("running jobs", $"at most {limit}");
+        }
+
+        if (!isTerminal && paused is not null)
+        {
+            yield return ("state", paused);
         }
     }
 }

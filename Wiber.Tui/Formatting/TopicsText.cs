@@ -110,7 +110,7 @@ internal static class GroupsText
         {
             table.Add(
                 new Cell(group.Group),
-                State(group.DisplayState),
+                State(group.Kind == "queue" ? StateOfQueue(group.DisplayState, group.State, palette) : group.DisplayState),
                 Cell.Of(group.MemberCount),
                 Cell.Of(group.OffsetCount),
                 Cell.Of(group.Generation),
@@ -123,14 +123,19 @@ internal static class GroupsText
 
     /// <summary>One group: how far it is in each partition, and its members.</summary>
     public static IEnumerable<string> Of(GroupDescription group, Palette palette) =>
-        palette.Wrap(Summarize(group)).Concat(ToTables(group, palette));
+        palette.Wrap(Summarize(group, palette)).Concat(ToTables(group, palette));
 
-    private static IEnumerable<string> Summarize(GroupDescription group)
+    /// <summary>Scripts read the state of the group where a terminal says idle or active.</summary>
+    private static string StateOfQueue(string status, string state, Palette palette) =>
+        palette.Width is null && status is "idle" or "active" ? state : status;
+
+    private static IEnumerable<string> Summarize(GroupDescription group, Palette palette)
     {
         string kind = group.Kind == "kafka" ? ", Kafka clients" : "";
         bool isQueue = group.Jobs is not null;
         yield return $"{(isQueue ? "queue" : "group")} {TerminalText.Escape(group.Group)}: "
-            + $"{group.DisplayState}, generation {group.Generation}, lag {group.Lag}{kind}";
+            + (isQueue ? StateOfQueue(group.DisplayState, group.State, palette) : group.DisplayState)
+            + $", generation {group.Generation}, lag {group.Lag}{kind}";
         if (group.Jobs is { } jobs)
         {
             yield return $"jobs: {jobs.Ready} waiting, {jobs.Running} running, {jobs.Retrying} retrying, "

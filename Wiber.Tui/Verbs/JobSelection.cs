@@ -36,8 +36,8 @@ internal sealed class JobSelection
 
     private readonly Argument<string?> _queue = new("QUEUE")
     {
-        Description = "The queue. Omit it with --run to include all queues. A single job also needs none if it is given as QUEUE/ID, or, "
-            + "except in a wait, by an ID that only one queue has.",
+        Description = "The queue. Omit it with --run to include all queues. A single job also needs none if it is given as QUEUE/ID, or "
+            + "by an ID that only one queue has.",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
@@ -48,6 +48,9 @@ internal sealed class JobSelection
     };
 
     public JobSelection(Verb verb) => Array.ForEach(Filters, verb.Options.Add);
+
+    /// <summary>Whether the command can change a job, or null if it changes none.</summary>
+    public Func<QueueJob, bool>? CanChange { get; init; }
 
     private Option[] Filters => [_state, _key, _id, _run, _since, _until];
 
@@ -77,19 +80,26 @@ internal sealed class JobSelection
     public async Task<string?> FindQueueAsync(WiberClient client, CommandContext context, bool isRequired)
     {
         string? word = context.Arguments.GetValue(_queue);
-        if (word is null || !IsEmpty(context.Arguments, word) || (!isRequired && JobLookup.FindQueue(word) is null))
+        if (word is null || !IsEmpty(context.Arguments, word))
         {
             return word;
+        }
+
+        if (!isRequired && JobLookup.FindQueue(word) is null)
+        {
+            return (await JobLookup.FindUnlessQueueAsync(client, word, context.CancellationToken))?.Queue ?? word;
         }
 
         string[] queues = await JobLookup.ListQueuesAsync(client, context.CancellationToken);
         if (!isRequired)
         {
-            return !queues.Contains(word) && JobLookup.FindQueue(word) is { } owner && queues.Contains(owner) ? owner : word;
+            return queues.Contains(word) ? word
+                : (await JobLookup.FindUnlessQueueAsync(client, word, context.CancellationToken))?.Queue
+                    ?? queues.FirstOrDefault(queue => queue == JobLookup.FindQueue(word)) ?? word;
         }
 
         return !queues.Contains(word)
-            && await JobLookup.FindInAnyQueueAsync(client, word, context.CancellationToken) is { Queue: var queue }
+            && await JobLookup.FindInAnyQueueAsync(client, word, CanChange, context.CancellationToken) is { Queue: var queue }
             ? queue
             : throw new CommandException(
                 ExitCode.Usage, queues.Contains(word) ? SpecifyJobs : $"\"{word}\" is neither a queue nor a job; `wiber queue list` lists the queues");
@@ -115,8 +125,8 @@ internal sealed class JobSelection
     {
         if (queue is not null && ReadNames(context.Arguments, queue) is [_, ..] names)
         {
-            yield return await client.SendJobsAsync(
-                queue, "status", await new JobLookup(client, queue).FindAsync(names, context.CancellationToken), context.CancellationToken);
+            JobRange[] jobs = await new JobLookup(client, queue, CanChange).FindAsync(names, context.CancellationToken);
+            yield return await client.SendJobsAsync(queue, "status", jobs, context.CancellationToken);
             yield break;
         }
 

@@ -55,8 +55,8 @@ internal static class JobsVerb
                 context, client, name, () => ListAsync(context, client, selection, name, context.Arguments.GetValue(max)));
         });
         AddShow(runner, verb);
-        Add(runner, verb, JobChangeVerbs.CreateCancel(), needsSelection: true, JobChangeVerbs.CancelAsync);
-        Add(runner, verb, JobChangeVerbs.CreateRetry(), needsSelection: true, JobChangeVerbs.RetryAsync);
+        Add(runner, verb, JobChangeVerbs.CreateCancel(), needsSelection: true, JobChangeVerbs.CancelAsync, job => job.CanCancel);
+        Add(runner, verb, JobChangeVerbs.CreateRetry(), needsSelection: true, JobChangeVerbs.RetryAsync, job => job.CanRetry);
         AddWait(runner, verb);
         return verb;
     }
@@ -247,9 +247,10 @@ internal static class JobsVerb
         });
     }
 
-    private static void Add(CommandRunner runner, Verb parent, Verb verb, bool needsSelection, SelectionAction run)
+    private static void Add(
+        CommandRunner runner, Verb parent, Verb verb, bool needsSelection, SelectionAction run, Func<QueueJob, bool>? canChange = null)
     {
-        var selection = new JobSelection(verb);
+        var selection = new JobSelection(verb) { CanChange = canChange };
         selection.AddArguments(verb);
         verb.Validators.Add(result =>
         {

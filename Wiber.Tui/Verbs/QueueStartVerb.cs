@@ -76,12 +76,9 @@ internal static class QueueStartVerb
         return verb;
     }
 
-    /// <summary>QUEUE/ID goes to the node as it is, because starting a child needs no right to list the queues.</summary>
     private static async Task<string> FindParentAsync(WiberClient client, string name, CancellationToken cancellationToken) =>
-        ParentJob.Split(name) is not null && JobNames.ParseHandle(name) is null && !name.Contains(JobNames.Ellipsis, StringComparison.Ordinal)
-            ? name
-        : await JobLookup.FindInAnyQueueAsync(client, name, cancellationToken) is { Id: not null } job ? ParentJob.NameOf(job.Queue, job.Id)
-        : throw new CommandException(ExitCode.Usage, $"no queue has a job \"{name}\"; specify the parent as QUEUE/ID, or pass WIBER_MESSAGE_JOB");
+        await JobLookup.FindParentAsync(client, name, cancellationToken)
+        ?? throw new CommandException(ExitCode.Usage, $"no queue has a job \"{name}\"; specify the parent as QUEUE/ID, or pass WIBER_MESSAGE_JOB");
 
     private static async Task<int> RunAsync(
         CommandContext context, WiberClient client, string name, ParentJob? parent, SendOptions send, bool waits)

@@ -25,6 +25,7 @@ internal static class WorkerInstallVerb
         var verb = new Verb("install", "Install a worker, or a watcher that sends alerts, as a service and start it.", """
             Without TOPIC, the service runs `wiber queue run` with the same options, for the declared queue NAME or that of --queue.
             With TOPIC, it runs `wiber run`, which passes the payload on standard input, and creates a missing queue without a policy.
+            With --queue, a word before an executable file is TOPIC, even after --. Specify an interpreter by its path, as in /bin/sh ./job.
 
             The program runs in the current directory, with the current PATH and the token of this command. The command returns when
             the worker has joined. An existing worker of that name is replaced, which also upgrades its copy of the CLI. When the
@@ -144,7 +145,7 @@ internal static class WorkerInstallVerb
 
     /// <summary>
     /// Returns the queue of a command line without TOPIC, or null. The parser takes the first word after NAME for the topic, and released
-    /// command lines may have a topic after --, so with --queue that word is the program only if it can be one.
+    /// command lines may have a topic after --, so with --queue that word is the program only if it can be one and the next word cannot.
     /// </summary>
     private static string? FindDeclaredQueue(ParseResult parsed)
     {
@@ -156,7 +157,8 @@ internal static class WorkerInstallVerb
         }
 
         return parsed.GetValue<string?>("--queue") is not { } queue ? parsed.GetRequiredValue<string>("NAME")
-            : ListWords(parsed) is [_] || !TopicName.TryValidate(first.Value, out _) || ProgramCheck.Find(first.Value) is not null ? queue
+            : ListWords(parsed) is not [_, var second, ..] || !TopicName.TryValidate(first.Value, out _) ? queue
+            : ProgramCheck.Find(first.Value) is not null && ProgramCheck.Find(second) is null ? queue
             : null;
     }
 

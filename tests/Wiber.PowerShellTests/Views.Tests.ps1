@@ -45,6 +45,10 @@ Describe 'The default tables' {
         $formats.SelectNodes('//View[TableControl]//TypeName').InnerText | Where-Object { $_ -notin $shown } | Should -BeNullOrEmpty
     }
 
+    It 'continue a word that exceeds its column on the next line' {
+        [Wiber.PowerShell.Shown]::Wrap('see /var/lib/wiber/n1/log now', 12) -split "`n" | Should -Be see, /var/lib/wib, er/n1/log, now
+    }
+
     It 'show the property that a column is named after' {
         foreach ($row in (& "$PSScriptRoot/Views/Get-Night.ps1" bad).Values | ForEach-Object { $_ }) {
             $start, $null, $entry = $row | Format-Table
@@ -80,6 +84,8 @@ Describe 'A queue' {
         (ConvertTo-Screen (Get-WiberQueue | Out-String -Width 80)) -replace ' +', ' ' -notmatch '^-' | Should -Be @(
             'Name Status WaitingNow Running Retrying Dead Done Workers', 'mail Idle 0 0 0 0 0 0', 'reports Failing 0 0 0 1 0 1')
         (Get-WiberQueue).Group | Should -Be billing, mail, reports
+        $null = Get-WiberQueue -OutVariable all | Out-String
+        $all.Group | Should -Be billing, mail, reports
         (Get-WiberQueue | Where-Object Status -EQ Failing).State | Should -Be Stable
         (Get-WiberQueue reports | Get-WiberJob -State Dead).Job | Should -Be rep-stock
     }
@@ -89,6 +95,8 @@ Describe 'A queue' {
         "$note" | Should -BeLike '*not shown: 6.*Get-WiberTopic `*'
         Get-WiberTopic * | Out-String | Should -Match reports.job-output
         (Get-WiberTopic).Topic | Should -Be mail, mail.dead, mail.job-output, orders, reports, reports.dead, reports.job-output
+        $null = Get-WiberTopic -OutVariable all | Out-String
+        $all.Topic | Should -Contain reports.dead
         Get-WiberTopic | ForEach-Object Topic | Out-String | Should -Match reports.dead
         "$(Get-WiberDeadLetter reports 3>&1)" | Should -BeLike '*Get-WiberJob reports -State Dead*'
     }
@@ -140,6 +148,29 @@ Describe 'A queue' {
         It 'takes a handle as the only argument, and as a parent' {
             (Get-WiberJob rows@1).Id | Should -Be $id
             (Start-WiberJob mail child -Parent rows@0).Parent | Should -Be rows/other
+        }
+
+        It 'takes an ID as the only argument, and the ID of a child as a parent' {
+            (Get-WiberJob rep-stock).Queue | Should -Be reports
+            { Get-WiberJob missing -ErrorAction Stop } | Should -Throw '*"missing" does not exist*'
+            $child = Start-WiberJob mail child -Id row-1 -Parent rows/other
+            (Start-WiberJob mail grandchild -Parent $child.Id).Parent | Should -Be "mail/$($child.Id)"
+        }
+
+        It 'prefers an ID to a handle only after -Id' {
+            $null = New-WiberQueue twins
+            $null = 'first', 'twins@0' | Start-WiberJob twins -Id { $_ }
+            (Get-WiberJob twins twins@0).Offset | Should -Be 0
+            (Get-WiberJob twins -Id twins@0).Offset | Should -Be 1
+            (Stop-WiberJob twins twins@0 -PassThru).Offset | Should -Be 0
+            (Stop-WiberJob twins -Id twins@0 -PassThru).Job | Should -Be twins@1
+        }
+
+        It 'takes a shortened name for the job that it can change' {
+            $null = New-WiberQueue nights
+            $null = 'n@1/x', 'n@2/x' | Start-WiberJob nights -Id { $_ }
+            Stop-WiberJob nights n@1/x
+            (Stop-WiberJob nights …/x -PassThru).Id | Should -Be n@2/x
         }
 
         It 'rejects <Code>' -ForEach @(

@@ -16,9 +16,9 @@ internal static partial class JobNames
 
     public static string Of(Message job) => Of(job.Id, new JobRange { Topic = job.Topic, Partition = job.Partition, Offset = job.Offset });
 
-    /// <summary>An ID that reads as a handle in the job's own topic would select another job, so it is not a name.</summary>
+    /// <summary>An ID that reads as a handle could select another job, so it is not a name.</summary>
     public static string Of(string? id, JobRange job) =>
-        string.IsNullOrEmpty(id) || DefaultMessageId.IsMatch(id) || ParseHandle(id)?.Topic == job.Topic ? HandleOf(job) : id;
+        string.IsNullOrEmpty(id) || DefaultMessageId.IsMatch(id) || ParseHandle(id) is not null ? HandleOf(job) : id;
 
     /// <summary>
     /// Returns TOPIC[PARTITION]@OFFSET, without partition 0, because shells expand square brackets. A delayed message continues with

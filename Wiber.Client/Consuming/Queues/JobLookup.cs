@@ -8,7 +8,12 @@ namespace Wiber.Client.Consuming.Queues;
 /// Finds the jobs of a queue by the names that front ends show: an ID, QUEUE/ID, a handle, or a name that
 /// <see cref="JobNames.Shorten"/> has shortened.
 /// </summary>
-internal sealed class JobLookup(WiberClient client, string queue)
+/// <param name="client">The client.</param>
+/// <param name="queue">The queue.</param>
+/// <param name="canChange">
+/// Whether the caller's action applies to a job. A shortened name recurs in each run, so it selects among these jobs if it matches one.
+/// </param>
+internal sealed class JobLookup(WiberClient client, string queue, Func<QueueJob, bool>? canChange = null)
 {
     /// <summary>The node has no index of shortened names, so the client reads the jobs.</summary>
     private const int SearchedJobsMax = 100_000;
@@ -28,12 +33,13 @@ internal sealed class JobLookup(WiberClient client, string queue)
 
     /// <summary>Finds a job without its queue. Returns null if no queue has it.</summary>
     /// <exception cref="WiberApiException">The name matches several jobs, or a request failed.</exception>
-    public static async Task<QueueJob?> FindInAnyQueueAsync(WiberClient client, string name, CancellationToken cancellationToken)
+    public static async Task<QueueJob?> FindInAnyQueueAsync(
+        WiberClient client, string name, Func<QueueJob, bool>? canChange, CancellationToken cancellationToken)
     {
         var found = new List<QueueJob>();
         foreach (string each in await ListQueuesAsync(client, cancellationToken).ConfigureAwait(false))
         {
-            if (await new JobLookup(client, each).TryReadAsync(name, cancellationToken).ConfigureAwait(false) is { } job)
+            if (await new JobLookup(client, each, canChange).TryReadAsync(name, cancellationToken).ConfigureAwait(false) is { } job)
             {
                 found.Add(job);
             }
@@ -42,6 +48,47 @@ internal sealed class JobLookup(WiberClient client, string queue)
         return found.Count <= 1
             ? found.FirstOrDefault()
             : throw Unknown($"several queues have a job \"{name}\"; specify one of them: {string.Join(", ", found.Select(job => job.Queue))}");
+    }
+
+    /// <summary>
+    /// Finds the job that a command was given in place of a queue. Returns null if such a queue exists, if no queue has the job, or if
+    /// the caller cannot search the queues.
+    /// </summary>
+    /// <exception cref="WiberApiException">The name matches several jobs, or a request timed out.</exception>
+    public static async Task<QueueJob?> FindUnlessQueueAsync(WiberClient client, string name, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await ListQueuesAsync(client, cancellationToken).ConfigureAwait(false)).Contains(name)
+                ? null
+                : await FindInAnyQueueAsync(client, name, canChange: null, cancellationToken).ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (!error.IsTransient && error.Code != WiberErrorCodes.UnknownJob)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>
+    /// Returns a parent as QUEUE/ID, the only form that a node takes. A child's ID has that form too, so the name is read as QUEUE/ID
+    /// first. Returns null if no job has the name, unless it has that form: the node then reports what is missing.
+    /// </summary>
+    /// <exception cref="WiberApiException">The name matches several jobs, or a request failed.</exception>
+    public static async Task<string?> FindParentAsync(WiberClient client, string name, CancellationToken cancellationToken)
+    {
+        string? asGiven = ParentJob.Split(name) is null ? null : name;
+        try
+        {
+            return await HasQueueAndIdAsync(client, name, cancellationToken).ConfigureAwait(false) ? name
+                : await FindInAnyQueueAsync(client, name, canChange: null, cancellationToken).ConfigureAwait(false) is { Id: not null } job
+                ? ParentJob.NameOf(job.Queue, job.Id)
+                : asGiven;
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.Forbidden && asGiven is not null)
+        {
+            // Starting a child needs no right to read jobs.
+            return asGiven;
+        }
     }
 
     /// <summary>Returns the positions of the named jobs, each once, in the given order. A handle is not checked.</summary>
@@ -90,6 +137,20 @@ internal sealed class JobLookup(WiberClient client, string queue)
 
     private static WiberApiException Unknown(string text) => new(WiberErrorCodes.UnknownJob, 404, TerminalText.Escape(text));
 
+    private static async Task<bool> HasQueueAndIdAsync(WiberClient client, string name, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return ParentJob.Split(name) is ({ Length: > 0 } owner, { Length: > 0 } id)
+                && await new JobLookup(client, owner).ListByIdAsync(id, cancellationToken).ConfigureAwait(false) is [_, ..];
+        }
+        catch (WiberApiException error) when (error.Status is 400 or 404 or 409)
+        {
+            // The first part is not the name of a queue.
+            return false;
+        }
+    }
+
     private async Task<JobRange?> TryFindAsync(string name, CancellationToken cancellationToken)
     {
         if (JobNames.ParseHandle(name) is { } handle && await MayReadAsync(handle.Topic, cancellationToken).ConfigureAwait(false))
@@ -133,7 +194,7 @@ internal sealed class JobLookup(WiberClient client, string queue)
         return _topics.Count == 0 || _topics.Contains(topic);
     }
 
-    private async Task<List<QueueJob>> ListAsync(string id, CancellationToken cancellationToken)
+    private async Task<List<QueueJob>> ListByIdAsync(string id, CancellationToken cancellationToken)
     {
         var jobs = new List<QueueJob>();
         await foreach (IReadOnlyList<QueueJob> page in
@@ -142,16 +203,28 @@ internal sealed class JobLookup(WiberClient client, string queue)
             jobs.AddRange(page);
         }
 
+        return jobs;
+    }
+
+    private async Task<List<QueueJob>> ListAsync(string id, CancellationToken cancellationToken)
+    {
+        List<QueueJob> jobs = await ListByIdAsync(id, cancellationToken).ConfigureAwait(false);
         if (jobs.Count > 0 || !id.Contains(JobNames.Ellipsis, StringComparison.Ordinal))
         {
             return jobs;
         }
 
+        // Without a job to change, the others let the caller say why.
+        var others = new List<QueueJob>();
         int searched = 0;
         var all = new JobFilter { Since = DateTimeOffset.UnixEpoch };
         await foreach (IReadOnlyList<QueueJob> page in client.ListJobsAsync(queue, all, long.MaxValue, cancellationToken).ConfigureAwait(false))
         {
-            jobs.AddRange(page.Where(job => JobNames.Matches(id, JobNames.Of(job))));
+            foreach (QueueJob job in page.Where(job => JobNames.Matches(id, JobNames.Of(job))))
+            {
+                (canChange?.Invoke(job) ?? true ? jobs : others).Add(job);
+            }
+
             if (jobs.Count > 1)
             {
                 break;
@@ -163,6 +236,6 @@ internal sealed class JobLookup(WiberClient client, string queue)
             }
         }
 
-        return jobs;
+        return jobs.Count > 0 ? jobs : others;
     }
 }

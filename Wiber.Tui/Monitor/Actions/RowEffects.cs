@@ -16,6 +16,9 @@ internal static class RowEffects
     /// <summary>A node cannot select groups by their kind or status, so this many are listed to choose from.</summary>
     private const int ListedGroupsMax = 1_000;
 
+    /// <summary>These depend on the lag, which a node omits from a list with a limit.</summary>
+    private static readonly string[] StatusesByLag = ["idle", "unattended", "active"];
+
     public static async Task<MonitorEvent> LoadTopicsAsync(WiberClient client, OwnTopicsCache owners, int request, CancellationToken cancellationToken)
     {
         IReadOnlyList<TopicDescription> topics = await client.GetTopicsAsync(cancellationToken);
@@ -33,8 +36,12 @@ internal static class RowEffects
         IEnumerable<GroupSummary> matching = await client.FindGroupsAsync(load.Filter, ListedGroupsMax, cancellationToken);
         if (load.Filter.Length > 0)
         {
-            matching = matching.Concat((await client.FindGroupsAsync(null, ListedGroupsMax, cancellationToken))
-                .Where(each => each.DisplayState.Contains(load.Filter, StringComparison.OrdinalIgnoreCase)));
+            bool Matches(string status) => status.Contains(load.Filter, StringComparison.OrdinalIgnoreCase);
+
+            IReadOnlyList<GroupSummary> all = await (load.IsQueues && StatusesByLag.Any(Matches)
+                ? client.GetGroupsAsync(cancellationToken)
+                : client.FindGroupsAsync(null, ListedGroupsMax, cancellationToken));
+            matching = matching.Concat(all.Where(each => Matches(each.DisplayState)));
         }
 
         // Active groups are preferred, so the opened one can drop out of the first ones.

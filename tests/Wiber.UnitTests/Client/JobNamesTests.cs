@@ -7,7 +7,8 @@ public sealed class JobNamesTests
 {
     [Theory]
     [InlineData("rep-stock", 0, "rep-stock")]
-    [InlineData("ana@7", 0, "ana@7")]
+    [InlineData("ana@example.org", 0, "ana@example.org")]
+    [InlineData("ana@7", 0, "render@41")]
     [InlineData(null, 0, "render@41")]
     [InlineData("4711.0", 2, "render[2]@41")]
     [InlineData("render@7", 0, "render@41")]

@@ -4,6 +4,8 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Testing.Jobs;
 using Wiber.Tui.CommandLine;
+using Wiber.Tui.Monitor.Actions;
+using Wiber.Tui.Monitor.Events;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;
 
@@ -29,7 +31,7 @@ public sealed class QueueViewTests(SingleNode node) : IClassFixture<SingleNode>,
             Assert.StartsWith($"job       {Id}\n", (await ShowAsync("jobs", "show", name)).Output, StringComparison.Ordinal);
         }
 
-        Assert.Matches("\nana@1 +cancelled", (await ShowAsync("jobs", "cancel", "named", "ana@1")).Output);
+        Assert.Matches("\nnamed@0 +cancelled", (await ShowAsync("jobs", "cancel", "named", "ana@1")).Output);
         Assert.StartsWith("1 cancelled\n", (await ShowAsync("jobs", "wait", "named/ana@1")).Output, StringComparison.Ordinal);
         Assert.Matches(@"\nnamed +named\[0\]@1 +waiting", (await PipeAsync("jobs", "named")).Output);
         Assert.Equal("named@2\n", (await PipeAsync("queue", "start", "named", "c", "--id", "child", "--parent", "named@1")).Output);
@@ -50,6 +52,62 @@ public sealed class QueueViewTests(SingleNode node) : IClassFixture<SingleNode>,
         Assert.Contains("no job \"y\"", (await ShowAsync("jobs", "cancel", "east", "s@1/x", "y")).Error, StringComparison.Ordinal);
         Assert.Equal(ExitCode.Usage, (await ShowAsync("jobs", "cancel", "east")).ExitCode);
         Assert.Equal(3, (await _client.GetGroupAsync("east")).Jobs!.Waiting);
+    }
+
+    [Fact]
+    public async Task A_handle_selects_its_job_although_another_job_has_it_as_its_ID()
+    {
+        await _client.CreateQueueAsync("twins");
+        await _client.StartJobsAsync("twins", [OutgoingMessage.Text("a"), OutgoingMessage.Text("b") with { Id = "twins@0" }]);
+
+        Assert.Equal(0, Assert.Single((await _client.PollJobsAsync("twins", new() { Id = "twins@0" }, null, 10, default)).Jobs).Offset);
+        Assert.Matches("\ntwins@0 +cancelled", (await ShowAsync("jobs", "cancel", "twins", "twins@0")).Output);
+        Assert.Matches("\ntwins@1 +cancelled", (await ShowAsync("jobs", "cancel", "twins", "--id", "twins@0")).Output);
+    }
+
+    [Fact]
+    public async Task A_parent_is_read_as_a_queue_and_an_ID_first_and_then_as_an_ID()
+    {
+        await _client.CreateQueueAsync("tree");
+        await _client.StartJobsAsync(
+            "tree", [.. ((string[])["a/row-1", "tree/leaf", "leaf", "tree/twig"]).Select(id => OutgoingMessage.Text("") with { Id = id })]);
+
+        foreach ((string name, string parent) in
+            ((string, string)[])[("a/row-1", "tree/a/row-1"), ("tree/leaf", "tree/leaf"), ("tree/twig", "tree/tree/twig")])
+        {
+            Assert.Empty((await PipeAsync("queue", "start", "tree", "c", "--parent", name)).Error);
+            Assert.Equal(parent, (await _client.GetJobsAsync("tree")).Jobs[^1].Parent);
+        }
+
+        Assert.NotEqual(ExitCode.Done, (await PipeAsync("queue", "start", "tree", "c", "--parent", "tree/none")).ExitCode);
+    }
+
+    [Fact]
+    public async Task A_shortened_name_selects_the_job_that_can_be_changed_and_a_wait_needs_no_queue()
+    {
+        await _client.CreateQueueAsync("nights");
+        await _client.StartJobsAsync("nights", [.. ((string[])["n@1/y", "n@2/y", "lone"]).Select(id => OutgoingMessage.Text("") with { Id = id })]);
+        await ShowAsync("jobs", "cancel", "nights", "n@1/y", "lone");
+
+        Assert.Matches("\nn@2/y +cancelled", (await ShowAsync("jobs", "cancel", "…/y")).Output);
+        Assert.StartsWith("1 cancelled\n", (await ShowAsync("jobs", "wait", "lone", "--within", "30s")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_pipe_gets_the_state_of_a_queue_and_the_monitor_filters_by_its_status()
+    {
+        await _client.CreateQueueAsync("piped");
+
+        Assert.Matches("\npiped +empty ", (await PipeAsync("groups")).Output);
+        Assert.StartsWith("queue piped: empty,", (await PipeAsync("groups", "describe", "piped")).Output, StringComparison.Ordinal);
+        Assert.Matches("\npiped +idle ", (await ShowAsync("groups", "--all")).Output);
+
+        await _client.StartJobAsync("piped", "a");
+        var loaded = (MonitorEvent.GroupsLoaded)await RowEffects.LoadGroupsAsync(_client, new(1, "unattended", null, IsQueues: true), default);
+        Assert.Contains(loaded.Groups, group => group.Group == "piped");
+
+        await _client.PauseGroupAsync("piped");
+        Assert.Matches("\nstate +paused;", (await PipeAsync("queue", "show", "piped")).Output);
     }
 
     [Fact]

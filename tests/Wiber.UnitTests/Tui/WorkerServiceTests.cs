@@ -127,6 +127,7 @@ public sealed class WorkerServiceTests
     [InlineData("w --queue render -- ./render -v", "queue run -- render ./render -v")]
     [InlineData("w --queue render -- dotnet render.dll", "queue run -- render dotnet render.dll")]
     [InlineData("w dotnet --queue render -- dotnet", "run --queue render -- dotnet dotnet")]
+    [InlineData("w --queue render -- dotnet dotnet", "run --queue render -- dotnet dotnet")]
     [InlineData("w --queue render -- videos ./render", "run --queue render -- videos ./render")]
     public void Without_a_topic_the_service_is_the_worker_of_queue_run(string given, string expected)
     {
