@@ -1,3 +1,5 @@
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Jobs;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs;
@@ -10,6 +12,7 @@ namespace Wiber.UnitTests.Broker.Jobs.Model;
 internal sealed class ModelFamilies(ModelWorld world)
 {
     private readonly List<ModelMember> _roots = [];
+    private readonly HashSet<string> _names = [];
     private int _count;
     private long _ageUs = TimeSpan.MicrosecondsPerDay;
 
@@ -29,13 +32,20 @@ internal sealed class ModelFamilies(ModelWorld world)
             return;
         }
 
-        ModelMember parent = Find(job) ?? new ModelMember(job, $"member {++_count}", parent: null);
+        ModelMember parent = Find(job) ?? new ModelMember(job, CreateName(job), parent: null);
         var link = new RunLink(
             $"{ModelWorld.Queue}/{parent.Name}", job.Position.Partition.Partition, job.Position.Offset, world.Chance(30))
         {
             // An attempt from before every lease, one that is not older than any, or a sender from outside.
             Lease = world.Chance(10) ? 1UL : world.Chance(20) ? ulong.MaxValue : 0,
         };
+        if (job.First is { Removal: null } first && first.Message.Id == parent.Name)
+        {
+            // The route must find the same parent by its id, even if the job continues as a copy.
+            string name = $"{ModelWorld.Queue}{(link.Lease == 0 ? "" : $":{link.Lease}")}/{parent.Name}";
+            Assert.Equal(link, new RunReader(world.Broker, world.Node.Clocks, Caller.Cluster).FindParent(name, link.Waits).Link);
+        }
+
         int partition = world.Random.Next(world.Broker.FindConfig(ModelWorld.Topic)!.Partitions);
         string? key = world.Chance(30) ? $"key {world.Random.Next(3)}" : null;
         int lane = (2 * (key is null ? -1 : partition)) + (link.Waits ? 1 : 0);
@@ -138,6 +148,9 @@ internal sealed class ModelFamilies(ModelWorld world)
         }
     }
 
+    /// <summary>A topic can reuse an id, but the model finds each run by its name.</summary>
+    private string CreateName(ModelJob job) => job.First.Message.Id is { } id && _names.Add(id) ? id : $"member {++_count}";
+
     private void FollowOutcomes()
     {
         foreach (ModelMember member in Members)
@@ -170,7 +183,7 @@ internal sealed class ModelFamilies(ModelWorld world)
         {
             Model.Start(position, message with { Id = message.Id is { } id ? $"{parent.Name}/{id}" : null }, dueUs, isDuplicate: false);
             ModelJob job = Model.Jobs[position];
-            parent.Children.Add(identity, new ModelMember(job, $"member {++_count}", parent) { IsHeld = waits });
+            parent.Children.Add(identity, new ModelMember(job, CreateName(job), parent) { IsHeld = waits });
             if (waits)
             {
                 (job.IsFollowUp, job.MustWait) = (true, true);

@@ -103,11 +103,11 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
     public static void Hold(ModelJob job) =>
         (job.State, job.IsDelayed, job.IsHeld, job.Turn, job.Due) = (JobStatus.Postponed, true, true, null, (long.MaxValue, long.MaxValue));
 
-    /// <summary>Ends the delays that are due.</summary>
-    public void Wake(long nowUs)
+    /// <summary>Ends up to a number of the delays that are due.</summary>
+    public void Wake(long nowUs, int max)
     {
         foreach (ModelJob job in Current.Where(job => job.IsDelayed && job.Due.LatestUs <= nowUs)
-            .OrderBy(job => job.Due.LatestUs).ToArray())
+            .OrderBy(job => job.Due.LatestUs).Take(max).ToArray())
         {
             Enqueue(job);
         }

@@ -14,12 +14,17 @@ internal sealed class ModelRetention(ModelWorld world)
 
     private ModelQueue Model => world.Model;
 
-    public void EndDelays()
+    /// <summary>Follows each entry, because one can hold and release a follow-up that the next wakes again.</summary>
+    public void EndDelays(ModelFamilies families)
     {
         long nowUs = world.Node.WallUs;
         world.Note("end the delays");
-        Maintain(new MaintainQueue(ModelWorld.Queue) { CalendarUs = nowUs });
-        Model.Wake(nowUs);
+        Maintain(new MaintainQueue(ModelWorld.Queue) { CalendarUs = nowUs }, () =>
+        {
+            Model.Wake(nowUs, world.Node.Bounds.RowsPerEntry);
+            families.Follow();
+        });
+        Model.Wake(nowUs, int.MaxValue);
     }
 
     public void EmptyTopic()
@@ -104,12 +109,13 @@ internal sealed class ModelRetention(ModelWorld world)
         }
     }
 
-    private void Maintain(MaintainQueue command)
+    private void Maintain(MaintainQueue command, Action? follow = null)
     {
         for (int entries = 0; Model.HasRows && world.Broker.Jobs.HasUpkeep(command); entries++)
         {
             Assert.True(entries < EntriesMax, "the upkeep does not end");
             world.Apply(command, GroupStatus.Steered);
+            follow?.Invoke();
             world.Interrupt();
         }
     }

@@ -65,7 +65,7 @@ internal sealed class ModelRun(ModelWorld world)
         (1, _operator.RecreateQueue),
         (1, _operator.RecreateTopic),
         (10, _retention.Run),
-        (10, _retention.EndDelays),
+        (10, () => _retention.EndDelays(_families)),
         (12, () => Wait(world.Pick([500, 3_000, 30_000]))),
         (25, world.Node.AdvanceCheckpoint),
         (3, () => Run("restart", world.Node.Restart)),
@@ -136,7 +136,7 @@ internal sealed class ModelRun(ModelWorld world)
         do
         {
             _families.Follow();
-            _retention.EndDelays();
+            _retention.EndDelays(_families);
             while (last.Lease(max: 3))
             {
                 _families.Follow();
