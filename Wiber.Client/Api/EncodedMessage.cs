@@ -19,8 +19,6 @@ internal sealed class EncodedMessage(byte[] frame)
 
     private MessageFacts? _facts;
 
-    public byte[] Frame => frame;
-
     public string Id
     {
         get

@@ -254,9 +254,6 @@ public sealed record Message
     /// <summary>The attempt of a queue's worker, or null for any other message.</summary>
     internal IRunningJob? Job => Origin as IRunningJob;
 
-    /// <summary>The frame in which a node sent the message, or null if it came from JSON or a program.</summary>
-    internal byte[]? Frame => _encoded?.Frame;
-
     /// <summary>
     /// What the offset belongs to, because a topic's name does not identify it: the <see cref="TopicPosition"/> of the response
     /// for a reader, a <see cref="Consuming.AssignmentOrigin"/> for a group member, and an <see cref="IRunningJob"/> for a queue's

@@ -73,30 +73,39 @@ internal static class KillSentinel
         {
             if (Targets.Remove(target))
             {
-                _ = TrySend($"- {target}\n");
+                _ = TrySend(_shell, $"- {target}\n");
             }
         }
+    }
+
+    /// <summary>Kills a target and its descendants now, with a shell of its own, and waits for that shell.</summary>
+    public static void Kill(string target, TimeSpan timeout)
+    {
+        using Process? shell = OperatingSystem.IsLinux() ? Start([target]) : null;
+        shell?.StandardInput.BaseStream.Close();
+        _ = shell?.WaitForExit(timeout);
     }
 
     private static string Add(string target)
     {
         lock (Gate)
         {
-            if (OperatingSystem.IsLinux() && Targets.Add(target) && !TrySend($"+ {target}\n"))
+            if (OperatingSystem.IsLinux() && Targets.Add(target) && !TrySend(_shell, $"+ {target}\n"))
             {
-                Start();
+                // This is the first shell, or replaces one that was killed.
+                _shell?.Dispose();
+                _shell = Start(Targets);
             }
         }
 
         return target;
     }
 
-    /// <summary>Starts the first shell, or replaces one that was killed.</summary>
-    private static void Start()
+    private static Process? Start(IEnumerable<string> targets)
     {
         // In its own session, the shell survives a SIGKILL to the worker's process group. The last words are $0 and $1.
-        string[] shell = ["/bin/sh", "-c", Script, "sentinel", SystemProgram.Locate("grep")];
-        string[] command = SystemProgram.Locate("setsid") is var setsid && File.Exists(setsid) ? [setsid, .. shell] : shell;
+        string[] script = ["/bin/sh", "-c", Script, "sentinel", SystemProgram.Locate("grep")];
+        string[] command = SystemProgram.Locate("setsid") is var setsid && File.Exists(setsid) ? [setsid, .. script] : script;
         var start = new ProcessStartInfo(command[0], command[1..])
         {
             RedirectStandardInput = true,
@@ -104,25 +113,25 @@ internal static class KillSentinel
             WorkingDirectory = "/proc",
         };
         start.Environment.Clear();
-        _shell?.Dispose();
-        _shell = null;
         try
         {
-            _shell = Process.Start(start);
-            _ = TrySend(string.Concat(Targets.Select(target => $"+ {target}\n")));
+            var shell = Process.Start(start);
+            _ = TrySend(shell, string.Concat(targets.Select(target => $"+ {target}\n")));
+            return shell;
         }
         catch (Win32Exception)
         {
             // Only a minimal container lacks a shell, and its programs end with the worker.
+            return null;
         }
     }
 
-    private static bool TrySend(string lines)
+    private static bool TrySend(Process? shell, string lines)
     {
         try
         {
-            _shell?.StandardInput.BaseStream.Write(Encoding.ASCII.GetBytes(lines));
-            return _shell is not null;
+            shell?.StandardInput.BaseStream.Write(Encoding.ASCII.GetBytes(lines));
+            return shell is not null;
         }
         catch (IOException)
         {

@@ -4,14 +4,14 @@ using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Handlers.Binding;
 using Wiber.PowerShell.Handlers.Isolation;
 using Wiber.PowerShell.Parameters;
-using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Handlers;
 
 /// <summary>A handler's script blocks, rewritten to run in another runspace, and the session variables that they capture.</summary>
 internal sealed class HandlerSource
 {
-    private readonly PSVariableIntrinsics _session;
+    /// <summary>Null in an isolated process, which receives the captured values.</summary>
+    private readonly PSVariableIntrinsics? _session;
     private readonly Dictionary<string, object?> _variables = new(StringComparer.OrdinalIgnoreCase);
     private readonly SortedSet<string> _undefined = new(StringComparer.OrdinalIgnoreCase);
     private readonly PassedBlocks _passed;
@@ -30,7 +30,7 @@ internal sealed class HandlerSource
     /// <summary>Reads what <see cref="Write"/> wrote, in the runspace of an isolated process.</summary>
     public HandlerSource(BinaryReader reader)
     {
-        (_session, _passed) = (EngineInternals.CurrentSession.PSVariable, new PassedBlocks(caller: null, CaptureForBlock));
+        _passed = new PassedBlocks(caller: null, CaptureForBlock);
         (Block, Initialization) = (ReadBlock(reader), ReadBlock(reader));
         DatesAsText = new DatesAsText(Block.Ast);
         File = reader.ReadBoolean() ? new ScriptFile(reader) : null;
@@ -200,7 +200,7 @@ internal sealed class HandlerSource
                 text = text.Remove(variable.Extent.StartOffset, variable.Extent.Text.Length).Insert(variable.Extent.StartOffset, reference);
             }
 
-            if (path.IsVariable && _session.Get(path.UserPath) is null && !(mayRunElsewhere && HasOwnVariable(script, path.UserPath)))
+            if (path.IsVariable && _session?.Get(path.UserPath) is null && !(mayRunElsewhere && HasOwnVariable(script, path.UserPath)))
             {
                 _undefined.Add(path.UserPath);
             }
@@ -211,7 +211,7 @@ internal sealed class HandlerSource
 
     private object? Read(VariablePath path)
     {
-        object? value = _session.GetValue(path.UserPath);
+        object? value = _session?.GetValue(path.UserPath);
         PassedBlocks passed = !_isIsolated || Argument.Base(value) is ScriptBlock ? _passed : new(caller: null, _ =>
             throw CommandException.InvalidArgument(
                 $"$using:{path.UserPath} contains a script block, which -Isolated cannot copy; pass the block in a variable of its own, or "
@@ -241,7 +241,7 @@ internal sealed class HandlerSource
     /// <summary>The nested command then finds the block's variable of that name, or else the session's.</summary>
     private void CaptureUnderOwnName(VariablePath path)
     {
-        if (path.IsVariable && _session.Get(path.UserPath) is { } variable)
+        if (path.IsVariable && _session?.Get(path.UserPath) is { } variable)
         {
             _variables[variable.Name] = Read(path);
         }

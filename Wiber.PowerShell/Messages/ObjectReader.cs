@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Management.Automation;
 using System.Numerics;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Wiber.Client.Messages;
 
 namespace Wiber.PowerShell.Messages;
@@ -38,7 +39,7 @@ internal static class ObjectReader
         return (type.ValueKind == JsonValueKind.String ? type.GetString() : null) switch
         {
             // A sender's own converter may have written the day first, and the parser would take it for the month.
-            nameof(DateTime) or nameof(DateTimeOffset) or nameof(DateOnly) when !IsIsoDate(text) => text,
+            nameof(DateTime) or nameof(DateTimeOffset) or nameof(DateOnly) when CanSwapDayAndMonth(text) => text,
 
             // PowerShell compares dates without their time zones, so a date arrives in local time, as Get-Date returns it.
             nameof(DateTime) when DateTime.TryParse(text, culture, out DateTime time) => SentText.Attach(time, text),
@@ -58,8 +59,9 @@ internal static class ObjectReader
     public static bool IsPropertyName(string name) =>
         name.Length > 0 && !ReservedNames.Contains(name, StringComparer.OrdinalIgnoreCase);
 
-    private static bool IsIsoDate(string text) =>
-        text is [_, _, _, _, '-', _, _, '-', _, _] or [_, _, _, _, '-', _, _, '-', _, _, 'T' or 't' or ' ', ..];
+    /// <summary>Whether a date begins with two short numbers, which may follow a weekday.</summary>
+    private static bool CanSwapDayAndMonth(string text) =>
+        Regex.IsMatch(text, @"^(?:[^0-9]*[0-9]{1,2}[./-] ?|\s*[0-9]{1,2} +)[0-9]{1,2}(?![0-9])");
 
     private static object?[] ReadArray(JsonElement json, JsonElement types)
     {

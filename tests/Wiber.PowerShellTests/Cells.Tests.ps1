@@ -6,7 +6,7 @@ BeforeAll {
     Push-Location $TestDrive
     Set-Content typed.ps1 {
         param([decimal] $Amount, [double] $Real, [int] $Count, [int[]] $Ids, [Nullable[long]] $Size, [datetime] $Day, [dateonly] $Date,
-            [datetimeoffset] $Zoned, [timespan] $Span, [string] $Text)
+            [datetimeoffset] $Zoned, [timespan] $Span, [string] $Text, [Collections.Generic.List[decimal]] $Prices)
         $value = @($PSBoundParameters.Values)[0]
         $value -is [datetime] -or $value -is [dateonly] -or $value -is [datetimeoffset] ? $value.ToString('yyyy-MM-dd') : "$value"
     }.ToString()
@@ -48,20 +48,25 @@ Describe 'A script file' {
         @{ Worker = 'de-DE'; Name = 'none'; Cells = @(
                 'Amount|19,99|19.99', 'Amount|12.50|12.5', 'Amount|1.234,56|1234.56', 'Amount|1,234.56|1234.56', 'Amount|0,125|0.125'
                 'Amount|1.234|1.234!', 'Amount|1,234|1234!', 'Amount|1,2,3|failed: Amount*', 'Amount|€12|failed: *Amount*', 'Real|-1,5E3|-1500'
-                'Count|010|10', 'Count|1.234|1234!', 'Count|1,5|2!', 'Count|2.5|2!', 'Count|2,0|2', 'Size|1.5KB|1536', 'Size|1.000.000|1000000'
+                'Count|010|10', 'Count|2.500|2!', 'Count|2.000|2!', 'Count|1,5|2!', 'Count|2.5|2!', 'Count|2,0|2', 'Size|1.5KB|1536', 'Size|1.000.000|1000000'
                 'Day|2026-03-04|2026-03-04', 'Day|04.03.2026|2026-03-04', 'Day|13.03.26 14:30|2026-03-13', 'Day|4. März 2026|2026-03-04'
                 'Day|03/04/2026|2026-03-04!', 'Day|04-03-2026|2026-04-03!', 'Day|31.02.2026|failed: *Day*', 'Date|04.03.2026|2026-03-04'
-                'Zoned|01.03.2026 00:30 +14:00|2026-03-01', 'Span|0:00:01,5|00:00:01.5000000', 'Text|19,99|19,99') }
+                'Zoned|01.03.2026 00:30 +14:00|2026-03-01', 'Span|0:00:01,5|00:00:01.5000000', 'Text|19,99|19,99'
+                'Prices|19,99|19.99') }
         @{ Worker = 'en-GB'; Name = 'none'; Cells = @(
                 'Day|04/03/2026|2026-04-03!', 'Day|13/03/2026|2026-03-13', 'Day|13/03/26|2026-03-13', 'Day|03/03/2026|2026-03-03'
                 'Day|04.03.2026|2026-04-03!', 'Amount|1,234|1234') }
         @{ Worker = 'en-US'; Name = 'none'; Cells = @(
                 'Day|3/4/2026 1:00 PM|2026-03-04', 'Day|03-13-2026|2026-03-13', 'Day|04.03.2026|2026-04-03!', 'Day|13/03/26|failed: *Day*'
-                'Amount|19,99|failed: Amount ''19,99''*-Culture*', 'Amount|1,23,456|123456', 'Ids|100,200|100200!', 'Ids|1,2|failed: Ids*array*') }
+                'Amount|19,99|failed: Amount ''19,99''*-Culture*', 'Amount|1,23,456|123456', 'Ids|100,200|100200!', 'Ids|1,2|failed: Ids*array*'
+                'Prices|19,99|failed: Prices*array*') }
         @{ Worker = 'fr-FR'; Name = 'none'; Cells = @(
                 'Amount|1 234,56|1234.56', "Amount|1`u{202f}234,56|1234.56", "Count|1`u{a0}234|1234", 'Day|04/03/2026|2026-04-03!') }
         @{ Worker = 'en-US'; Name = '-Culture de-DE'; Options = @{ Culture = 'de-DE' }; Cells = @(
-                'Amount|1.234|1234', 'Amount|1,234|1.234', 'Amount|12.50|12.5', 'Count|1,5|2!', 'Day|04/03/2026|2026-03-04') }
+                'Amount|1.234|1234', 'Amount|1,234|1.234', 'Amount|12.50|12.5', 'Count|1,5|2!', 'Day|04/03/2026|2026-03-04'
+                'Count|2.500|2500', 'Count|2.000|2000', 'Day|04.03.2026|2026-03-04', 'Day|04-03-2026|2026-03-04!') }
+        @{ Worker = 'de-DE'; Name = '-Culture en-US'; Options = @{ Culture = 'en-US' }; Cells = @(
+                'Day|04.03.2026|2026-04-03!', 'Day|04/03/2026|2026-04-03', 'Day|03-13-2026|2026-03-13') }
         @{ Worker = 'en-US'; Name = '-Culture en-GB -Isolated'; Options = @{ Culture = 'en-GB'; Isolated = $true }; Cells = @(
                 'Day|04/03/2026|2026-03-04', 'Count|2.5|2!') }
     ) {
@@ -91,13 +96,31 @@ Describe 'A script file' {
 
     It 'reads a first argument, a list and a JSON number by the same rule, and logs its warnings' {
         Register-Script typed.ps1 de-DE
-        '19,99', @{ Ids = '1.000.000', '2' }, @{ Count = 2.5 } | Start-WiberJob $queue | Get-Outcome | Should -Be '19.99', '1000000 2', '2!'
+        '19,99', @{ Ids = '1.000.000', '2' }, @{ Prices = '19,99', '2' }, @{ Count = 2.5 } | Start-WiberJob $queue | Get-Outcome |
+            Should -Be '19.99', '1000000 2', '19.99 2', '2!'
         (Get-WiberHandler).Warnings.Text | Should -BeLike "Count '2.5' has a fraction*"
         { Register-Script typed.ps1 '' @{ Culture = 'german'; ErrorAction = 'Stop' } } | Should -Throw '*-Culture german is not*'
     }
 
+    It 'leaves a first argument to PowerShell if its parameter sets have different types' {
+        Set-Content job.ps1 {
+            param([Parameter(Position = 0, ParameterSetName = 'Id')] [int] $Id, [Parameter(Position = 0, ParameterSetName = 'Name')] [string] $Name)
+            $PSBoundParameters.GetEnumerator() | ForEach-Object { "$($_.Key)=$($_.Value)" }
+        }.ToString()
+        Register-Script job.ps1 en-US
+        Start-WiberJob $queue 'Smith, John' | Get-Outcome | Should -Be 'Name=Smith, John'
+    }
+
+    It 'runs for text that begins with a dash, but not with a parameter' {
+        Set-Content job.ps1 'param($Pem, $Endpoint) $Pem'
+        Register-Script job.ps1 ''
+        $texts = "-----BEGIN KEY-----`nYQ==`n-----END KEY-----", '-c 3 host', '-w 5 -e host', '--endpoint host'
+        $texts | Start-WiberJob $queue | Get-Outcome | Should -Be $texts
+        Start-WiberJob $queue '-x -Endpoint a' | Get-Outcome -Warning 'including -Endpoint' | Should -Be '-x -Endpoint a!'
+    }
+
     It 'does not run for an argument line' {
-        Set-Content job.ps1 'param([string] $Reason, [Alias("Test")] [switch] $DryRun) $Reason'
+        Set-Content job.ps1 '[CmdletBinding(SupportsShouldProcess)] param([string] $Reason, [Alias("Test")] [switch] $DryRun) $Reason'
         Register-Script job.ps1 ''
         $lines = '-Reason trial -DryRun', ' -dry', "`u{2013}Test:`$true", '-NoProfile -File "C:\job.ps1" -DryRun', '-WhatIf', @('-Reason', 'trial')
         $lines | Start-WiberJob $queue | Get-Outcome | Should -BeLike 'failed: the payload is an argument line*hashtable*'

@@ -70,6 +70,15 @@ Describe 'An isolated handler' {
         @(($jobs | Receive-WiberJob 2>$null 6>$null).Code) | Should -HaveCount 4
     }
 
+    It 'fails a script block that a called script ends with [Environment]::Exit' {
+        Set-Content first.ps1 '[Environment]::Exit(0)'
+        $null = Register-WiberHandler $queue -Isolated { ./first.ps1; 'second' }
+        $job = Start-WiberJob $queue x | Wait-WiberJob -Timeout 120
+
+        $job.State | Should -Be Dead
+        $job.LastError | Should -BeLike '*exited before the script block ended*'
+    }
+
     It 'fails the attempt whose initialization fails, or that SIGTERM ends' -Skip:$IsWindows {
         $null = Register-WiberHandler $queue -Isolated { sh -c "kill $PID"; Start-Sleep 600 } -InitializationScript {
             if (Test-Path $using:queue) { throw 'expired' }
@@ -86,7 +95,9 @@ Describe 'An isolated handler' {
         @{ Cause = 'a crash'; Limit = 0; End = { Stop-Process $ids[0] -Force } }
     ) {
         $null = Register-WiberHandler $queue -Isolated -TimeLimit $Limit {
-            sh -c 'sleep 600 >/dev/null 2>&1 & echo $PPID $! > $0.new; mv $0.new $0' $using:queue
+            # timeout moves to a process group of its own.
+            $program = $IsLinux ? 'timeout 600 sleep' : 'sleep'
+            sh -c 'exec >/dev/null 2>&1; sleep 600 & first=$!; $1 600 & echo $PPID $first $! > $0.new; mv $0.new $0' $using:queue $program
             [Threading.Thread]::Sleep(600000)
         }
         $job = Start-WiberJob $queue x

@@ -193,10 +193,11 @@ Describe 'A job' {
             Should -Be text
     }
 
-    It 'reads a <_> only from ISO 8601' -ForEach 'DateTime', 'DateTimeOffset', 'DateOnly' {
+    It 'reads a <_> unless its day and month can swap' -ForEach 'DateTime', 'DateTimeOffset', 'DateOnly' {
         $null = Register-WiberHandler $queue { $_.Payload.a.ForEach({ $_.GetType().Name }) }
-        Send-WiberMessage $queue @{ a = '04.03.2026', '03/04/2026', '2026-03-04' } -Headers @{ 'wiber-types' = "{`"a`":[`"$_`"]}" } -PassThru |
-            Receive-WiberJob $queue -Wait -Timeout 60 | Should -Be String, String, $_
+        $dates = '04.03.2026', '03/04/2026', '4 3 2026', '2026-03-04', '2026/03/04', 'Wed, 04 Mar 2026'
+        Send-WiberMessage $queue @{ a = $dates } -Headers @{ 'wiber-types' = "{`"a`":[`"$_`"]}" } -PassThru |
+            Receive-WiberJob $queue -Wait -Timeout 60 | Should -Be String, String, String, $_, $_, $_
     }
 
     It 'keeps the dates of a long list in which some are missing' {

@@ -11,23 +11,30 @@ internal static class ArgumentLine
     /// <summary>PowerShell accepts these before a parameter's name, because word processors produce them.</summary>
     private static readonly char[] Dashes = ['-', '\u2013', '\u2014', '\u2015'];
 
+    /// <summary>The options with which the arguments of a task that runs pwsh or powershell.exe begin.</summary>
+    private static readonly string[] ShellOptions =
+        ["Command", "ep", "ExecutionPolicy", "File", "NoLogo", "noni", "NonInteractive", "nop", "NoProfile", "WindowStyle"];
+
     /// <summary>Returns the first word that names a parameter of the script, or null.</summary>
     /// <param name="text">The payload.</param>
     /// <param name="script">The script.</param>
-    /// <param name="isLine">Whether the text begins with a dash, which ordinary text does not.</param>
+    /// <param name="isLine">Whether the text begins with that parameter, or with an option of PowerShell itself.</param>
     public static string? FindParameter(string text, CommandMetadata script, out bool isLine)
     {
         string[] own =
         [
             .. script.Parameters.Values.SelectMany(each => each.Aliases.Prepend(each.Name)),
-            .. script.SupportsShouldProcess || script.Parameters.Count > 0 ? (string[])["WhatIf", "Confirm"] : [],
+            .. script.SupportsShouldProcess ? (string[])["WhatIf", "Confirm"] : [],
         ];
-        string[] words =
-            Array.ConvertAll(text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries), word => word.Trim('"', '\''));
-        bool allowsAbbreviations = isLine = words is [[var first, ..], ..] && Dashes.Contains(first);
-        return words.Where(word => word is [var dash, ..] && Dashes.Contains(dash))
-            .Select(word => word.TrimStart(Dashes).Split(':', '=')[0])
-            .FirstOrDefault(name => name.Length > 0 && Array.Exists(own, each =>
-                each.StartsWith(name, StringComparison.OrdinalIgnoreCase) && (allowsAbbreviations || each.Length == name.Length)));
+        string?[] names = Array.ConvertAll(text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries), NameOf);
+        string? first = names.FirstOrDefault();
+        isLine = IsAbbreviation(first) || ShellOptions.Contains(first, StringComparer.OrdinalIgnoreCase);
+        return isLine ? Array.Find(names, IsAbbreviation) : Array.Find(names, name => own.Contains(name, StringComparer.OrdinalIgnoreCase));
+
+        bool IsAbbreviation(string? name) =>
+            name is { Length: > 0 } && Array.Exists(own, each => each.StartsWith(name, StringComparison.OrdinalIgnoreCase));
     }
+
+    private static string? NameOf(string word) =>
+        word.Trim('"', '\'') is [var dash, .. var rest] && Dashes.Contains(dash) ? rest.Split(':', '=')[0] : null;
 }

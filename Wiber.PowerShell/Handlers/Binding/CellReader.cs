@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Globalization;
 using System.Numerics;
 using System.Text.RegularExpressions;
@@ -17,7 +18,7 @@ internal sealed class CellReader(CultureInfo? specified)
     private const int ShownCharsMax = 50;
     private const int Months = 12;
     private const string IsRounded = "has a fraction, which its integer parameter rounds.";
-    private const string Remedy = "add -Culture with the culture of the cells to Register-WiberHandler";
+    private const string Remedy = "specify the culture of the cells with Register-WiberHandler -Culture";
 
     private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
 
@@ -32,13 +33,16 @@ internal sealed class CellReader(CultureInfo? specified)
     /// <exception cref="MessageFailedException">The cell is not a number, but PowerShell might convert it to one.</exception>
     public object? Read(string name, object? value, Type type)
     {
-        if (type.GetElementType() is { } element && value is object?[] items)
+        Type? element = type.GenericTypeArguments is [var argument] && type.IsAssignableTo(typeof(IEnumerable))
+            ? argument
+            : type.GetElementType();
+        if (element is not null && value is object?[] items)
         {
             return Array.ConvertAll(items, item => Read(name, item, element));
         }
 
-        bool isList = type.IsArray;
-        type = type.GetElementType() ?? type;
+        bool isList = element is not null;
+        type = element ?? type;
         type = Nullable.GetUnderlyingType(type) ?? type;
         TypeCode code = type.IsEnum ? TypeCode.Object : Type.GetTypeCode(type);
         bool isInteger = code is >= TypeCode.SByte and <= TypeCode.UInt64 || type == typeof(BigInteger);
@@ -117,9 +121,7 @@ internal sealed class CellReader(CultureInfo? specified)
 
         if (specified is null && own is not null && ValueOf(own) != ValueOf(number))
         {
-            // Only a whole number is a valid reading for an integer.
-            number = isInteger && IsFraction(number) && !IsFraction(own) ? own : number;
-            _ = Warn(number, name, text, DescribeReadings(invariant, own, number));
+            _ = Warn(number, name, text, DescribeReadings(number, own));
         }
         else if (isList && hasComma && number == invariant)
         {
@@ -142,21 +144,28 @@ internal sealed class CellReader(CultureInfo? specified)
         (DateTime? own, bool isOwn) = ParseDate(text, fields, _culture);
         if (own is { } date && (specified is not null || invariant is null || (isOwn && !isInvariant)))
         {
-            return type == typeof(DateTime) ? date
+            object value = type == typeof(DateTime) ? date
                 : type == typeof(DateOnly) ? DateOnly.FromDateTime(date)
                 : DateTimeOffset.TryParse(text, _culture, out DateTimeOffset zoned) ? zoned : (object)text;
+            return invariant is null ? value : WarnOfGuess(value, date);
         }
 
-        string kept = string.Create(Invariant, $"{invariant:yyyy-MM-dd}");
         return invariant is null ? text
-            : own is not null && own != invariant
-                ? Warn(text, name, text, DescribeReadings(kept, string.Create(Invariant, $"{own:yyyy-MM-dd}"), kept))
-            : isInvariant || (Field(fields, 1) <= Months && (Field(fields, 3) > Months || Field(fields, 1) == Field(fields, 3))) ? text
-            : Warn(text, name, text, $"is not a date in {NameOf(_culture)}, and is read as {kept}. To settle this, {Remedy}.");
+            : own is not null && own != invariant ? Warn(text, name, text, DescribeReadings(Format(invariant), Format(own)))
+            : WarnOfGuess(text, invariant);
+
+        // The order of the fields is a guess if the form fits neither culture, unless only one order is possible.
+        object WarnOfGuess(object value, DateTime? reading) =>
+            isOwn || isInvariant || (Field(fields, 1) <= Months && (Field(fields, 3) > Months || Field(fields, 1) == Field(fields, 3)))
+                ? value
+                : Warn(
+                    value, name, text, $"is not a date in {NameOf(_culture)}, and is read as {Format(reading)}. To settle this, {Remedy}.");
+
+        static string Format(DateTime? day) => string.Create(Invariant, $"{day:yyyy-MM-dd}");
     }
 
-    private string DescribeReadings(string? invariant, string own, string chosen) =>
-        $"is {invariant} in the invariant culture, but {own} in {_culture.Name}. The script receives {chosen}. To settle this, {Remedy}.";
+    private string DescribeReadings(string invariant, string own) =>
+        $"is read as {invariant}, as in the invariant culture, but is {own} in {_culture.Name}. To settle this, {Remedy}.";
 
     private T Warn<T>(T value, string name, string text, string problem)
     {

@@ -92,13 +92,16 @@ internal sealed class ScriptFile
                 $"the payload is an argument line, whose -{named} cannot reach {Name}, which did not run; {Remedy}");
         }
 
-        ParameterMetadata? first = script.Parameters.Values.Where(each => PositionOf(each) >= 0).MinBy(PositionOf);
-        shell.AddArgument(first is null ? payload : cells.Read(first.Name, payload, first.ParameterType));
+        // Each parameter set has its own first parameter, and PowerShell chooses among their types by the value.
+        ParameterMetadata[]? first = script.Parameters.Values
+            .SelectMany(parameter => parameter.ParameterSets.Values, (parameter, set) => (Parameter: parameter, set.Position))
+            .Where(each => each.Position >= 0)
+            .GroupBy(each => each.Position, each => each.Parameter)
+            .MinBy(group => group.Key)?.DistinctBy(parameter => parameter.ParameterType).ToArray();
+        shell.AddArgument(first is [var only] ? cells.Read(only.Name, payload, only.ParameterType) : payload);
         return named is null
             ? null
             : $"{Name} receives the whole payload as its first argument, including -{named}. To set that parameter, {Remedy}.";
-
-        static int PositionOf(ParameterMetadata parameter) => parameter.ParameterSets.Values.Max(each => (int?)each.Position) ?? -1;
     }
 
     private string? AddParameters(Shell shell, ExternalScriptInfo script, object payload, IDictionary properties, CellReader cells)

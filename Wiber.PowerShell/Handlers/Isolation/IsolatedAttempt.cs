@@ -55,7 +55,7 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
         {
             using var pipe = new NamedPipeServerStream(name, PipeDirection.InOut, 1, PipeTransmissionMode.Byte, DuplexOptions);
             using Process process = Start(start);
-            attempt.Outcome.SetResult(await SuperviseAsync(process, pipe, cancellationToken).ConfigureAwait(false));
+            attempt.Outcome.SetResult(await SuperviseAsync(process, tag, pipe, cancellationToken).ConfigureAwait(false));
         }
         finally
         {
@@ -94,7 +94,7 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
     }
 
     /// <returns>Null if the attempt succeeded, otherwise the reason.</returns>
-    private async Task<string?> SuperviseAsync(Process process, NamedPipeServerStream pipe, CancellationToken cancellationToken)
+    private async Task<string?> SuperviseAsync(Process process, string tag, NamedPipeServerStream pipe, CancellationToken cancellationToken)
     {
         using var tree = new ProcessTree();
         tree.Add(process.Id);
@@ -121,6 +121,9 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
         {
             await RunOnThread(() => tree.Stop(FindNotice)).ConfigureAwait(false);
             ProcessGroup.Kill(process.Id);
+
+            // A program such as timeout leaves the process group.
+            await RunOnThread(() => KillSentinel.Kill(tag, ExitTimeout)).ConfigureAwait(false);
             await WaitAsync(exited, ExitTimeout, CancellationToken.None).ConfigureAwait(false);
         }
 

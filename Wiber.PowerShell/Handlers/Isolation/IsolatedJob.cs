@@ -39,17 +39,7 @@ internal sealed class IsolatedJob : IRunningJob
     public static void WriteMessage(BinaryWriter writer, WiberGroupMessage message)
     {
         Message stored = message.Stored;
-
-        // In a new process, the JSON serializer takes a tenth of an empty attempt's CPU time.
-        writer.WriteOptional(stored.Frame is null ? JsonSerializer.Serialize(stored, WiberJsonContext.Default.Message) : null);
-        if (stored.Frame is { } frame)
-        {
-            writer.Write(stored.Topic);
-            writer.Write(stored.Partition);
-            writer.Write(stored.Offset);
-            writer.WriteBytes(frame);
-        }
-
+        writer.Write(JsonSerializer.Serialize(stored, WiberJsonContext.Default.Message));
         writer.Write(stored.Attempt);
         writer.WriteOptional(stored.Job?.Queue);
         if (stored.Job is { } job)
@@ -66,9 +56,7 @@ internal sealed class IsolatedJob : IRunningJob
 
     public static WiberGroupMessage ReadMessage(BinaryReader reader, PayloadMode mode, Reporter report)
     {
-        Message stored = reader.ReadOptional() is { } json
-            ? JsonSerializer.Deserialize(json, WiberJsonContext.Default.Message)!
-            : new Message(reader.ReadString(), reader.ReadInt32(), reader.ReadInt64(), new EncodedMessage(reader.ReadBytes()));
+        Message stored = JsonSerializer.Deserialize(reader.ReadString(), WiberJsonContext.Default.Message)!;
         stored.Attempt = reader.ReadInt32();
         stored.Origin = reader.ReadOptional() is { } queue ? new IsolatedJob(queue, reader, report) : null;
         return new WiberGroupMessage(

@@ -110,12 +110,13 @@ internal sealed class IsolatedSession : IDisposable
             : outcome.GetAwaiter().GetResult();
     }
 
-    /// <summary>Scripts for Task Scheduler often end with [Environment]::Exit.</summary>
+    /// <summary>Scripts for Task Scheduler often end with [Environment]::Exit. In a block, it skips the rest of the job.</summary>
     private void ReportExit()
     {
         if (_running is { } attempt)
         {
-            Report(ReportKind.Exiting, attempt.FindWrittenError(), attempt.Detail);
+            string? reason = attempt.IsFile ? attempt.FindWrittenError() : "the PowerShell process exited before the script block ended";
+            Report(ReportKind.Exiting, reason, attempt.Detail);
         }
     }
 
