@@ -163,7 +163,7 @@ internal sealed class DeclarationService(
         {
             TimeZone = schedule.Options.TimeZone,
             Missed = schedule.Options.Missed,
-            SkipIfUnfinished = schedule.Options.OwnSkipIfUnfinished ?? true,
+            SkipIfUnfinished = schedule.Options.OwnSkipIfUnfinished ?? schedule.Options.Missed != MissedRuns.All,
 
             // A deploy neither pauses nor resumes an existing schedule.
             Paused = schedule.Options.Paused && before is null,

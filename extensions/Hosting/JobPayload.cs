@@ -10,6 +10,18 @@ namespace Wiber.Client.Hosting;
 /// <summary>Serializes jobs and their results, with the types that a worker or PowerShell needs to read them.</summary>
 internal static class JobPayload
 {
+    /// <summary>How a payload differs from that of an earlier attempt.</summary>
+    [Flags]
+    private enum Difference
+    {
+        None = 0,
+        GainedProperty = 1,
+        LostProperty = 2,
+
+        /// <summary>Another value, or a replaced property, whose value the stored job would lack.</summary>
+        Conflict = GainedProperty | LostProperty,
+    }
+
     public static Type ItemOf(Type collection) =>
         collection.GetElementType() ?? collection.GenericTypeArguments.LastOrDefault() ?? typeof(object);
 
@@ -42,7 +54,7 @@ internal static class JobPayload
     }
 
     /// <summary>
-    /// Whether a stored job has the same type and values, apart from the properties that the type has gained or lost.
+    /// Whether a stored job has the same type and values, apart from properties that the type has either gained or lost.
     /// </summary>
     public static bool IsEarlierVersion<T>(Message earlier, T? job, JsonTypeInfo<T> declared)
     {
@@ -58,11 +70,7 @@ internal static class JobPayload
             byte[] payload = earlier.GetBytes();
             using var stored = JsonDocument.Parse(payload, new() { MaxDepth = json.Options.MaxDepth });
             JsonElement converted = JsonSerializer.SerializeToElement(JsonSerializer.Deserialize(payload, json), json);
-
-            // A payload that shares no property with the type proves nothing.
-            bool isRelated = converted.ValueKind != JsonValueKind.Object || !stored.RootElement.EnumerateObject().Any()
-                || converted.EnumerateObject().Any(each => stored.RootElement.TryGetProperty(each.Name, out _));
-            return isRelated && HaveSameValues(stored.RootElement, converted, JsonSerializer.SerializeToElement(job, json));
+            return Compare(stored.RootElement, converted, JsonSerializer.SerializeToElement(job, json)) != Difference.Conflict;
         }
         catch (Exception error) when (error is JsonException or ArgumentException or NotSupportedException or InvalidOperationException)
         {
@@ -121,19 +129,34 @@ internal static class JobPayload
             : null;
 
     /// <summary>Compares the converted payload with the current one, but only where the stored one has a value.</summary>
-    private static bool HaveSameValues(JsonElement stored, JsonElement converted, JsonElement current) =>
-        (stored.ValueKind, converted.ValueKind, current.ValueKind) switch
+    private static Difference Compare(JsonElement stored, JsonElement converted, JsonElement current)
+    {
+        Difference difference = Difference.None;
+        switch (stored.ValueKind, converted.ValueKind, current.ValueKind)
         {
-            (JsonValueKind.Object, JsonValueKind.Object, JsonValueKind.Object) =>
-                current.EnumerateObject().All(each => converted.TryGetProperty(each.Name, out _))
-                && converted.EnumerateObject().All(each => !stored.TryGetProperty(each.Name, out JsonElement earlier)
-                    || (current.TryGetProperty(each.Name, out JsonElement now) && HaveSameValues(earlier, each.Value, now))),
-            (JsonValueKind.Array, JsonValueKind.Array, JsonValueKind.Array) =>
-                stored.GetArrayLength() == current.GetArrayLength() && converted.GetArrayLength() == current.GetArrayLength()
-                && stored.EnumerateArray().Zip(converted.EnumerateArray(), current.EnumerateArray())
-                    .All(items => HaveSameValues(items.First, items.Second, items.Third)),
-            _ => stored.GetRawText() == current.GetRawText(),
-        };
+            // A property that the serializer omits from the converted payload may have existed, with another value.
+            case (JsonValueKind.Object, JsonValueKind.Object, JsonValueKind.Object) when HasPropertiesOf(converted, current):
+                difference = HasPropertiesOf(converted, stored) ? Difference.None : Difference.LostProperty;
+                foreach (JsonProperty each in converted.EnumerateObject())
+                {
+                    difference |= !stored.TryGetProperty(each.Name, out JsonElement earlier) ? Difference.GainedProperty
+                        : current.TryGetProperty(each.Name, out JsonElement now) ? Compare(earlier, each.Value, now)
+                        : Difference.Conflict;
+                }
+
+                return difference;
+            case (JsonValueKind.Array, JsonValueKind.Array, JsonValueKind.Array)
+                when stored.GetArrayLength() == current.GetArrayLength()
+                    && converted.GetArrayLength() == current.GetArrayLength():
+                return stored.EnumerateArray().Zip(converted.EnumerateArray(), current.EnumerateArray())
+                    .Aggregate(difference, (all, items) => all | Compare(items.First, items.Second, items.Third));
+            default:
+                return stored.GetRawText() == current.GetRawText() ? Difference.None : Difference.Conflict;
+        }
+    }
+
+    private static bool HasPropertiesOf(JsonElement value, JsonElement other) =>
+        other.EnumerateObject().All(each => value.TryGetProperty(each.Name, out _));
 
     /// <summary>
     /// A converter can write a date or time in a format that a reader would misread, such as with the day first.

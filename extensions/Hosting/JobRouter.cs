@@ -19,7 +19,6 @@ internal sealed class JobRouter(BoundJobHandler[] handlers, Action<string, strin
         {
             // Other front ends name no type, and 0.7.0 names no declaring type.
             BoundJobHandler[] matching = named.Length == 1 ? named : Array.FindAll(named, each => each.Matches(job));
-            matching = matching.Length > 1 && type is not null ? Array.FindAll(matching, each => each.IsComplete(job)) : matching;
             return matching is [var single] ? single : null;
         }
 
@@ -35,8 +34,10 @@ internal sealed class JobRouter(BoundJobHandler[] handlers, Action<string, strin
             return null;
         }
 
-        // The producer of a released program can have another name for the same type.
-        if (!only.AcceptsAnyType && warnOfType is not null && only.IsComplete(job))
+        // The producer of a released program can have another name for the same type. But two nested types of one name, such
+        // as CreateOrder.Command and DeleteOrder.Command, often have the same properties.
+        if (!only.AcceptsAnyType && warnOfType is not null
+            && !only.Type.DiffersOnlyInDeclaringTypes(type!) && only.IsComplete(job))
         {
             warnOfType(type!.Name, only.Type.Name);
             return only;

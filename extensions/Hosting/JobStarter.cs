@@ -129,21 +129,26 @@ public sealed class JobStarter : IJobStarter
         Func<JobControl, IReadOnlyList<QueueJob>, Task> change,
         CancellationToken cancellationToken)
     {
-        if (await GetJobAsync(queue, id, cancellationToken).ConfigureAwait(false) is not { } job)
-        {
-            return 0;
-        }
-
+        // This also rejects an unknown queue.
+        QueueJob? job = await GetJobAsync(queue, id, cancellationToken).ConfigureAwait(false);
         if (listRun is null)
         {
-            return canChange(job) ? await ApplyAsync([job]).ConfigureAwait(false) : 0;
+            return job is not null && canChange(job) ? await ApplyAsync([job]).ConfigureAwait(false) : 0;
         }
 
+        // A run can outlast the retention of its first job.
+        var run = new RunJobs(_client, new JobFilter { Run = ParentJob.NameOf(queue, id) });
         int count = 0;
-        await foreach (IReadOnlyList<QueueJob> jobs in
-            listRun(new RunJobs(_client, new JobFilter { Run = ParentJob.NameOf(queue, id) })).ConfigureAwait(false))
+        try
         {
-            count += await ApplyAsync(jobs).ConfigureAwait(false);
+            await foreach (IReadOnlyList<QueueJob> jobs in listRun(run).ConfigureAwait(false))
+            {
+                count += await ApplyAsync(jobs).ConfigureAwait(false);
+            }
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownJob && job is null && run.Summary is null)
+        {
+            return 0;
         }
 
         return count;

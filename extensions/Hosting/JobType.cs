@@ -47,6 +47,9 @@ internal sealed partial record JobType(string ShortName, string[] Names)
     /// <summary>Whether one type is nested, and the other is a top-level type of the same name.</summary>
     public bool DiffersOnlyInNesting(JobType other) => Shorten(Name) == other.Name || Name == Shorten(other.Name);
 
+    public bool DiffersOnlyInDeclaringTypes(JobType other) =>
+        Names.Select(Shorten).Intersect(other.Names.Select(Shorten)).Any();
+
     private static string Shorten(string name) => DeclaringTypes().Replace(name, "");
 
     private static IReadOnlyList<string> ListFormerNames(Type type)

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Hosting;
 
@@ -15,15 +16,13 @@ internal sealed class UnknownJobs(WiberClient client, string queue, DeployTiming
     private static readonly TimeSpan DelayMax = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan WorkerCountAgeMax = TimeSpan.FromSeconds(1);
 
-    /// <summary>A job that has not returned for this long has ended, or waits for a long backoff.</summary>
-    private static readonly TimeSpan ForgetAfter = TimeSpan.FromMinutes(5);
-
     // Also the lock of the other fields.
     private readonly Dictionary<(int Partition, long Offset), Sighting> _jobs = [];
     private readonly long _createdAt = client.Time.GetTimestamp();
     private TimeSpan _prunedAt;
     private TimeSpan? _countedAt;
     private TimeSpan? _aloneSince;
+    private TimeSpan? _othersIdleSince;
 
     private TimeSpan Now => client.Time.GetElapsedTime(_createdAt);
 
@@ -44,7 +43,9 @@ internal sealed class UnknownJobs(WiberClient client, string queue, DeployTiming
             }
 
             age = now - seen.First;
-            bool isOver = age >= timing.SharedGrace || (age >= timing.SoleGrace && now - _aloneSince >= timing.SoleGrace);
+            bool isOver = age >= timing.BusyGrace
+                || (age >= timing.SharedGrace && now - _othersIdleSince >= timing.SharedGrace)
+                || (age >= timing.SoleGrace && now - _aloneSince >= timing.SoleGrace);
             if (_jobs.Count < TrackedJobsMax || age > TimeSpan.Zero)
             {
                 _jobs[(job.Partition, job.Offset)] = new Sighting(seen.First, now, isOver ? job.Attempt : seen.FailedAttempt);
@@ -68,12 +69,13 @@ internal sealed class UnknownJobs(WiberClient client, string queue, DeployTiming
         return true;
     }
 
+    /// <summary>A job can return rarely in a queue with a backlog, and forgetting it restarts its grace period.</summary>
     private void Prune(TimeSpan now)
     {
-        if (now - _prunedAt > ForgetAfter)
+        if (_jobs.Count >= TrackedJobsMax && now - _prunedAt > timing.ForgetAfter)
         {
             _prunedAt = now;
-            foreach (((int, long) job, _) in _jobs.Where(each => now - each.Value.Last > ForgetAfter).ToArray())
+            foreach (((int, long) job, _) in _jobs.Where(each => now - each.Value.Last > timing.ForgetAfter).ToArray())
             {
                 _jobs.Remove(job);
             }
@@ -92,19 +94,23 @@ internal sealed class UnknownJobs(WiberClient client, string queue, DeployTiming
             _countedAt = Now;
         }
 
-        bool isAlone = false;
+        (bool isAlone, bool areOthersIdle) = (false, false);
         try
         {
-            isAlone = (await client.GetGroupAsync(queue, cancellationToken).ConfigureAwait(false)).Members.Count <= 1;
+            GroupDescription group = await client.GetGroupAsync(queue, cancellationToken).ConfigureAwait(false);
+
+            // This worker is running the job that it is about to postpone.
+            (isAlone, areOthersIdle) = (group.Members.Count <= 1, group.Members.Count(each => each.Running > 0) <= 1);
         }
         catch (WiberApiException)
         {
-            // Without a count, the longer grace period applies.
+            // Without a count, the longest grace period applies.
         }
 
         lock (_jobs)
         {
             _aloneSince = isAlone ? _aloneSince ?? Now : null;
+            _othersIdleSince = areOthersIdle ? _othersIdleSince ?? Now : null;
         }
     }
 
@@ -114,11 +120,20 @@ internal sealed class UnknownJobs(WiberClient client, string queue, DeployTiming
 /// <summary>How long a host tolerates what another version of it has left in the cluster.</summary>
 internal sealed record DeployTiming
 {
-    /// <summary>The grace period of a job of an unknown type while the queue has other workers.</summary>
+    /// <summary>
+    /// The grace period of a job of an unknown type while the queue has other workers. It restarts whenever one of them is
+    /// running a job, because that worker may have the handler but no capacity.
+    /// </summary>
     public TimeSpan SharedGrace { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>The same without other workers. A new instance can start a job before its own worker has joined.</summary>
+    /// <summary>The grace period of the only worker. A new instance can start a job before its worker has joined.</summary>
     public TimeSpan SoleGrace { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>The limit of the restarts, because the other workers may never be idle.</summary>
+    public TimeSpan BusyGrace { get; init; } = TimeSpan.FromDays(1);
+
+    /// <summary>A worker that tracks too many jobs of unknown types forgets those that have not returned for this long.</summary>
+    public TimeSpan ForgetAfter { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>The interval of the <see cref="ScheduleWatch"/>.</summary>
     public TimeSpan ScheduleCheck { get; init; } = TimeSpan.FromSeconds(10);

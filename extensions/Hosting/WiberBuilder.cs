@@ -120,7 +120,8 @@ public sealed class WiberBuilder
     /// <param name="queue">The declared queue.</param>
     /// <param name="job">The payload of each run.</param>
     /// <param name="options">
-    /// The settings, or null. Here, <see cref="ScheduleOptions.SkipIfUnfinished"/> is true by default.
+    /// The settings, or null. Here, <see cref="ScheduleOptions.SkipIfUnfinished"/> is true by default, unless
+    /// <see cref="ScheduleOptions.Missed"/> is <see cref="MissedRuns.All"/>.
     /// </param>
     /// <exception cref="InvalidOperationException">A schedule of this name is already declared.</exception>
     public WiberBuilder AddSchedule<T>(string name, string cron, string queue, T job, ScheduleOptions? options = null)

@@ -1,20 +1,27 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Hosting;
+using Wiber.Client.Publishing;
 
 namespace Wiber.Client.Testing;
 
 /// <summary>
-/// Records jobs for a unit test, and neither serializes nor runs them. As in a cluster, a repeated ID or a repeated attempt of a
-/// parent starts no job twice. A returned handle has only its <see cref="JobHandle.Published"/>. The methods are thread-safe.
+/// Records jobs for a unit test, and does not run them. As in a cluster, a repeated ID or a repeated attempt of a parent starts
+/// no job twice, and a child that repeats another payload's ID is a <see cref="WiberErrorCodes.RunConflict"/>. A returned handle
+/// has only its <see cref="JobHandle.Published"/>. The methods are thread-safe.
 /// </summary>
 public sealed class FakeJobStarter : IJobStarter
 {
+    private static readonly JsonSerializerOptions ContentOptions =
+        new() { IncludeFields = true, TypeInfoResolver = new DefaultJsonTypeInfoResolver() };
+
     // Also the lock of the other fields.
     private readonly List<FakeJob> _jobs = [];
 
-    /// <summary>The offsets of the jobs by their queue, and their ID or their position among their siblings.</summary>
-    private readonly Dictionary<(string Queue, object Identity), int> _offsets = [];
+    /// <summary>The jobs by their queue, and their ID or their position among their siblings.</summary>
+    private readonly Dictionary<(string Queue, object Identity), (int Offset, object? Content)> _stored = [];
 
     /// <summary>Each attempt of a parent counts its children without an ID again.</summary>
     private readonly Dictionary<(string Queue, ParentJob Attempt), int> _positions = [];
@@ -48,14 +55,20 @@ public sealed class FakeJobStarter : IJobStarter
         IEnumerable<T> jobs,
         Func<T, string?>? key = null,
         Func<T, string?>? id = null,
-        CancellationToken cancellationToken = default) => Task.FromResult<IReadOnlyList<JobHandle>>(
-            [.. jobs.Select(
-                job => Record(queue, job, key?.Invoke(job), id?.Invoke(job), delay: null, new(parent, WaitsForRun: false)))]);
+        CancellationToken cancellationToken = default)
+    {
+        IReadOnlyList<JobHandle> children = [.. jobs.Select(
+            job => Record(queue, job, key?.Invoke(job), id?.Invoke(job), delay: null, new(parent, WaitsForRun: false)))];
+        return FailOnConflict(children, children);
+    }
 
     /// <inheritdoc/>
     public Task<JobHandle> StartAfterAsync<T>(
-        string queue, string parent, T job, string? id = null, CancellationToken cancellationToken = default) =>
-        Task.FromResult(Record(queue, job, key: null, id, delay: null, new(parent, WaitsForRun: true)));
+        string queue, string parent, T job, string? id = null, CancellationToken cancellationToken = default)
+    {
+        JobHandle followUp = Record(queue, job, key: null, id, delay: null, new(parent, WaitsForRun: true));
+        return FailOnConflict([followUp], followUp);
+    }
 
     /// <inheritdoc/>
     public Task<QueueJob?> GetJobAsync(string queue, string id, CancellationToken cancellationToken = default) =>
@@ -87,6 +100,30 @@ public sealed class FakeJobStarter : IJobStarter
                 && (status is JobStatus.Dead or JobStatus.Retrying
                     || (status == JobStatus.Postponed && !wholeRun && !job.IsFollowUp)),
             JobStatus.Waiting));
+
+    private static Task<T> FailOnConflict<T>(IEnumerable<JobHandle> children, T result)
+    {
+        var dropped = new DroppedDuplicates();
+        dropped.Add([.. children.Select(child => child.Published)]);
+        return dropped.ChildProblem is { } problem
+            ? Task.FromException<T>(new WiberApiException(WiberErrorCodes.RunConflict, 409, problem))
+            : Task.FromResult(result);
+    }
+
+    /// <summary>Returns a value that is equal for payloads with the same content, even if they hold lists.</summary>
+    private static object? ReadContent(object? payload)
+    {
+        try
+        {
+            return JsonSerializer.Serialize(payload, ContentOptions);
+        }
+        catch (Exception error)
+            when (error is JsonException or ArgumentException or NotSupportedException or InvalidOperationException)
+        {
+            // The payload needs the application's converters.
+            return payload;
+        }
+    }
 
     private static QueueJob Describe(FakeJob job) => new()
     {
@@ -141,6 +178,7 @@ public sealed class FakeJobStarter : IJobStarter
             id = id is null ? null : $"{parentId}/{id}";
         }
 
+        object? content = ReadContent(payload);
         lock (_jobs)
         {
             string storedId = id ?? $"{_jobs.Count + 1}.0";
@@ -151,7 +189,7 @@ public sealed class FakeJobStarter : IJobStarter
                 identity = (parentName, parent.WaitsForRun, position);
             }
 
-            bool isNew = _offsets.TryAdd((queue, identity), _jobs.Count);
+            bool isNew = _stored.TryAdd((queue, identity), (_jobs.Count, content));
             if (isNew)
             {
                 _jobs.Add(new FakeJob(queue, storedId)
@@ -166,11 +204,16 @@ public sealed class FakeJobStarter : IJobStarter
                 });
             }
 
-            int offset = _offsets[(queue, identity)];
-            return new JobHandle(
-                client: null,
-                queue,
-                new PublishAnswer { Topic = queue, Partition = 0, Offset = offset, Id = _jobs[offset].Id, Duplicate = !isNew });
+            (int offset, object? storedContent) = _stored[(queue, identity)];
+            return new JobHandle(client: null, queue, new PublishAnswer
+            {
+                Topic = queue,
+                Partition = 0,
+                Offset = offset,
+                Id = _jobs[offset].Id,
+                Duplicate = !isNew,
+                PayloadDiffers = !Equals(content, storedContent),
+            });
         }
     }
 }

@@ -23,7 +23,7 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
     [Fact]
     public async Task No_job_dies_in_a_rolling_deploy_and_its_rollback()
     {
-        Timing = new() { SoleGrace = TimeSpan.FromMinutes(10) };
+        Timing = new();
         IHost[] running = [await StartVersionAsync(1), await StartVersionAsync(1)];
         var months = new List<JobHandle>();
         int step = 0;
@@ -90,6 +90,73 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
         await Assert.ThrowsAsync<WiberApiException>(() => Start(new CloseMonth("may", 0)));
     }
 
+    [Theory]
+    [InlineData("""{"month":"may","total":900,"lines":[{"number":1}]}""", true)]
+    [InlineData("""{"month":"may","lines":[{}]}""", true)]
+    [InlineData("""{"month":"may","total":900,"amount":5,"lines":[{"number":1,"text":"tea"}]}""", true)]
+    [InlineData("""{"month":"may","amount":5,"lines":[{"number":1}]}""", false)]
+    [InlineData("""{"month":"may","lines":[{"number":1,"total":5}]}""", false)]
+    [InlineData("""{"month":"may","total":900,"lines":[{"number":2}]}""", false)]
+    [InlineData("""{"month":"may","total":900,"lines":[]}""", false)]
+    public async Task A_child_can_gain_or_lose_properties_but_not_both(string earlier, bool isAccepted)
+    {
+        await StartAsync(wiber => Declare(wiber));
+        await Jobs.StartAsync(Queue, 0, id: "p");
+        await Client.StartChildrenAsync(
+            Queue, $"{Queue}/p", [JobType.Of(typeof(Pay)).AddTo(OutgoingMessage.Text(earlier) with { Id = "c" })]);
+
+        Exception? error = await Record.ExceptionAsync(
+            () => Jobs.StartChildrenAsync(Queue, $"{Queue}/p", [new Pay("may", 900, [new(1)])], id: _ => "c"));
+
+        Assert.Equal(isAccepted ? null : WiberErrorCodes.RunConflict, ((WiberApiException?)error)?.Code);
+    }
+
+    /// <summary>A new property looks the same, but accepting it would drop this child.</summary>
+    [Fact]
+    public async Task A_value_for_an_omitted_property_is_a_conflict()
+    {
+        await StartAsync(wiber => Declare(wiber));
+        await Jobs.StartAsync(Queue, 0, id: "p");
+
+        await Assert.ThrowsAsync<WiberApiException>(
+            () => Jobs.StartChildrenAsync(Queue, $"{Queue}/p", [new Refund("may", 0), new Refund("may", 5)], id: _ => "c"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_job_waits_for_a_busy_instance_up_to_a_limit(bool isLimitReached)
+    {
+        Timing = new() { SharedGrace = TimeSpan.Zero, BusyGrace = TimeSpan.FromSeconds(isLimitReached ? 0.5 : 3600) };
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Audit>(Queue, async (audit, _, stop) =>
+        {
+            Handled.Enqueue(audit);
+            while (!Handled.Contains("finish"))
+            {
+                await Task.Delay(20, stop);
+            }
+        }));
+        await Jobs.StartAsync(Queue, new Audit("long"));
+        await WaitUntilAsync(() => Task.FromResult(!Handled.IsEmpty));
+        JobHandle job = await Jobs.StartAsync(Queue, new Audit("may"));
+        IHost old = await StartVersionAsync(1);
+
+        await (isLimitReached ? WaitAsync(job) : WaitForLogAsync("no handler for its type Audit"));
+        await old.StopAsync();
+        Handled.Enqueue("finish");
+
+        Assert.Equal(isLimitReached ? "dead" : "done", (await WaitAsync(job)).State);
+    }
+
+    [Fact]
+    public async Task A_job_without_a_handler_ends_dead_even_if_it_returns_rarely()
+    {
+        Timing = new() { SoleGrace = TimeSpan.FromMilliseconds(500), ForgetAfter = TimeSpan.Zero };
+        await StartVersionAsync(1);
+
+        Assert.Equal("dead", (await WaitAsync(await Jobs.StartAsync(Queue, new Audit("may")))).State);
+    }
+
     [Fact]
     public async Task A_job_waits_for_an_instance_with_its_handler_without_using_an_attempt()
     {
@@ -134,6 +201,16 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
     }
 
     [Fact]
+    public async Task The_only_handler_of_an_undeclared_queue_rejects_another_nested_type_of_its_name()
+    {
+        await Client.CreateQueueAsync(Queue, new() { Attempts = 1 });
+        await StartAsync(wiber => wiber.Services.AddWiberWorker<ShipOrder.Command>(Queue, RecordAsync));
+
+        Assert.Equal("dead", (await WaitAsync(await Jobs.StartAsync(Queue, new DeleteOrder.Command(7)))).State);
+        Assert.Empty(Handled);
+    }
+
+    [Fact]
     public async Task Jobs_of_release_0_7_reach_nested_and_renamed_types()
     {
         static OutgoingMessage Released(string type, string payload) =>
@@ -145,9 +222,12 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
         await RunAsync(Released("Invoice", """{"number":1}"""));
         await RunAsync(Released("Invoice", """{"number":2}"""));
         await RunAsync(Released("Command", """{"id":3,"name":"tea"}"""));
-        await RunAsync(Released("Command", """{"id":4}"""));
 
-        Assert.Equal([new Bill(1), new Bill(2), new CreateOrder.Command(3, "tea"), new DeleteOrder.Command(4)], Handled);
+        // This can also be a creation from before that type had a name.
+        QueueJob ambiguous = await RunAsync(Released("Command", """{"id":4}"""));
+
+        Assert.Equal([new Bill(1), new Bill(2), new CreateOrder.Command(3, "tea")], Handled);
+        Assert.Contains("the ambiguous type Command", ambiguous.LastError, StringComparison.Ordinal);
         Assert.Equal((1, 1), (CountLogged("lacks Bill.currency"), CountLogged(" lacks ")));
     }
 
@@ -200,13 +280,16 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
     }
 
     [Theory]
-    [InlineData(null, true)]
-    [InlineData(false, false)]
-    public async Task A_time_zone_does_not_change_whether_a_schedule_skips(bool? skips, bool expected)
+    [InlineData(MissedRuns.Once, null, true)]
+    [InlineData(MissedRuns.Once, false, false)]
+    [InlineData(MissedRuns.All, null, false)]
+    [InlineData(MissedRuns.All, true, true)]
+    public async Task A_schedule_skips_by_default_unless_it_runs_all_missed_occurrences(
+        MissedRuns missed, bool? skips, bool expected)
     {
         ScheduleOptions options = skips is { } own
-            ? new() { TimeZone = "Europe/Berlin", SkipIfUnfinished = own }
-            : new() { TimeZone = "Europe/Berlin" };
+            ? new() { TimeZone = "Europe/Berlin", Missed = missed, SkipIfUnfinished = own }
+            : new() { TimeZone = "Europe/Berlin", Missed = missed };
         await StartAsync(wiber => wiber.AddQueue(Queue).AddSchedule(Queue, "0 2 1 1 *", Queue, "x", options));
         await WaitForLogAsync($"Created schedule {Queue}");
 
@@ -272,6 +355,11 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
 
     private sealed record CloseMonth(string Month, int Step);
 
+    private sealed record Pay(string Month, int Total, Invoice[] Lines);
+
+    private sealed record Refund(
+        string Month, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] int Amount);
+
     private sealed record Cached(int Number)
     {
         [JsonIgnore]
@@ -292,6 +380,11 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
     private static class CreateOrder
     {
         public sealed record Command(int Id, string Name);
+    }
+
+    private static class ShipOrder
+    {
+        public sealed record Command(int Id);
     }
 
     private static class DeleteOrder

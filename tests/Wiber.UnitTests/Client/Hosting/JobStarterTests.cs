@@ -44,6 +44,52 @@ public sealed class JobStarterTests(SingleNode node) : HostedJobBench(node)
         Assert.Equal(1, await jobs.CancelAsync(Queue, "later", wholeRun: true));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_child_that_repeats_the_id_of_another_payload_is_a_conflict(bool isFake)
+    {
+        await StartAsync(wiber => Declare(wiber));
+        IJobStarter jobs = isFake ? new FakeJobStarter() : Jobs;
+        Task StartChildrenAsync(params int[][] children) =>
+            jobs.StartChildrenAsync(Queue, $"{Queue}/p", children, id: child => $"{child[0]}");
+        await jobs.StartAsync(Queue, 0, id: "p");
+        await StartChildrenAsync([1, 1], [1, 1]);
+        await jobs.StartAfterAsync(Queue, $"{Queue}/p", 1, id: "after");
+
+        WiberApiException child = await Assert.ThrowsAsync<WiberApiException>(() => StartChildrenAsync([1, 2], [2, 2]));
+        WiberApiException followUp =
+            await Assert.ThrowsAsync<WiberApiException>(() => jobs.StartAfterAsync(Queue, $"{Queue}/p", 2, id: "after"));
+
+        Assert.Equal((WiberErrorCodes.RunConflict, WiberErrorCodes.RunConflict), (child.Code, followUp.Code));
+        Assert.NotNull(await jobs.GetJobAsync(Queue, "p/2"));
+        Assert.True((await jobs.StartAsync(Queue, 1, id: "p")).Published is { Duplicate: true, PayloadDiffers: true });
+    }
+
+    [Fact]
+    public async Task A_run_is_retried_and_cancelled_after_its_first_job_is_gone()
+    {
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<int>(Queue, async (job, context, stop) =>
+        {
+            if (job == 0)
+            {
+                await Jobs.StartChildrenAsync(Queue, context.Message.JobName!, [1], cancellationToken: stop);
+            }
+            else
+            {
+                context.Message.FailPermanently("outage");
+            }
+        }));
+        Wiber.Client.JobHandle parent = await Jobs.StartAsync(Queue, 0, id: "p");
+        await parent.WaitForRunAsync().WaitAsync(TimeSpan.FromMinutes(1));
+        await Client.AlterQueueAsync(Queue, new() { Retention = TimeSpan.FromSeconds(1) });
+        await WaitUntilAsync(async () => await Jobs.GetJobAsync(Queue, "p") is null);
+
+        Assert.Equal(1, await Jobs.RetryAsync(Queue, "p", wholeRun: true));
+        await WaitUntilAsync(async () => (await Client.GetRunAsync($"{Queue}/p")).Run!.Dead == 1);
+        Assert.Equal(1, await Jobs.CancelAsync(Queue, "p", wholeRun: true));
+    }
+
     [Fact]
     public async Task A_retry_of_a_run_starts_its_failed_follow_up_after_its_children()
     {
