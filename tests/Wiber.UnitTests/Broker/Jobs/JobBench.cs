@@ -86,8 +86,8 @@ internal sealed class JobBench : IDisposable
 
     public void Fail(string name) => Send(Poll with { Failures = [new FailedAttempt(_jobs[name], 0) { Error = "failed" }] });
 
-    public void Kill(string name, JobId? letter = null) =>
-        Assert.Empty(Send(Poll with { Results = [new JobResult(_jobs[name], 1, JobResultKind.DeadLettered) { Letter = letter }] }).Rejected);
+    public void Kill(string name, JobId? letter = null) => Assert.Empty(
+        Send(Poll with { Results = [new JobResult(_jobs[name], 1, JobResultKind.DeadLettered) { Letter = letter }] }).Rejected);
 
     public void Retry(string name) => Node.Apply(new SteerJobs(ModelWorld.Queue) { Retried = [_jobs[name]] });
 
