@@ -5,7 +5,6 @@ using Wiber.Client.Diagnostics;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Members;
 using Wiber.Client.Mirroring;
-using Wiber.Tui.Doctor;
 
 namespace Wiber.Tui.Formatting;
 

@@ -7,7 +7,6 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Backups;
 using Wiber.Client.Members;
 using Wiber.Client.Text;
-using Wiber.Tui.Doctor;
 
 namespace Wiber.Tui.Formatting;
 

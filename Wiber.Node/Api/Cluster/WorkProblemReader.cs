@@ -5,7 +5,6 @@ using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background.Consumers;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Background.Retention;
-using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.StateMachine;
 

@@ -16,7 +16,6 @@ using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Problem = Wiber.Node.Api.Problems.Problem;
-using QueueJob = Wiber.Client.Api.Groups.QueueJob;
 using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Publishing;

@@ -2,7 +2,6 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
-using Wiber.Node.Api.Security;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;

@@ -1,5 +1,4 @@
 using System.Text;
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs.Runs;
 using Wiber.Node.Broker.Model;

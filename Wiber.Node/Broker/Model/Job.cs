@@ -1,5 +1,4 @@
 using Wiber.Client.Api.Groups;
-using Wiber.Node.Broker.Reading;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 

@@ -2,7 +2,6 @@ using System.Text.Json;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Testing;
-using Wiber.Testing.Networks;
 using Xunit.Abstractions;
 
 namespace Wiber.ClusterTests.Hosts;

@@ -10,7 +10,6 @@ using Wiber.Simulation.Checks;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Cluster;
 using Wiber.Simulation.Runs;
-using QueueJob = Wiber.Client.Api.Groups.QueueJob;
 
 namespace Wiber.Simulation.Clients;
 

@@ -1,6 +1,5 @@
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Testing.Jobs;
 using Wiber.Tui.CommandLine;

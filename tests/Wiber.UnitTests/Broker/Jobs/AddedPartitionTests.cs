@@ -1,4 +1,3 @@
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;

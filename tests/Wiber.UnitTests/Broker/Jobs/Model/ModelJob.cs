@@ -1,4 +1,3 @@
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
 

@@ -1,5 +1,4 @@
 using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
