@@ -144,7 +144,7 @@ if ($Row.Amount -in 1500, 1700, 1900 -and -not (Test-Path fixed)) { throw 'no ac
         $shown | Should -Match '(?s)/c1500.*no account.*line 3'
 
         Set-Content fixed ''
-        "$(Invoke-Expression $retry)" | Should -Be '2002 done'
+        "$(Invoke-Expression $retry)" | Should -Be '2002 done (3 died)'
         Wait-Until { (Get-Alert).Count -gt 1 } -For 'the end of the alert' -Seconds 120
         (Get-Alert).Count | Should -Be 2
         (Get-Alert)[1] | Should -Match 'ended'

@@ -30,9 +30,12 @@ public sealed class TerminalOutputTests(SingleNode node) : IClassFixture<SingleN
 
         Assert.Equal(["CommandStreams", "Panel"], FindDirectWriters(typeof(WiberCommandLine)));
 
-        // These either escape their text, or write only paths and validated topic names.
+        // These either escape their text, or write only paths, validated topic names and fixed cmdlet names.
         Assert.Equal(
-            ["CommitGuard", "EphemeralClusters", "ModuleCleanup", "OutputRecord", "UnknownArguments", "WiberCommand", "WorkerSession"],
+            [
+                "CommitGuard", "EphemeralClusters", "ModuleCleanup", "OutputRecord", "StartWiberClusterCommand", "UnknownArguments",
+                "UnknownCommand", "WiberCommand", "WorkerSession",
+            ],
             FindDirectWriters(typeof(WiberCommand)));
     }
 
