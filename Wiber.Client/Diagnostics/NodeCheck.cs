@@ -60,7 +60,8 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
                     ? "the node is joining, and cannot vote until it has caught up"
                     : "the node is a member but has lost its data or was restored, and cannot vote yet",
                 node.Role == "waiting" && !cluster.MayBeRecovering
-                    ? $"After a restore, stop each node that predates it and move its data folder away. Otherwise, wait; {advice.ShowLog(node.Node)}"
+                    ? "After a restore, a node that predates it can have newer data than the backup: back it up before you move its data "
+                        + $"folder away, and see {RecoveryGuide.LostMajority}. Otherwise, wait; {advice.ShowLog(node.Node)}"
                     : $"Check again shortly; {advice.ShowLog(node.Node)}");
         }
 
@@ -97,7 +98,8 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 "the node is in the configuration file but is not a cluster member",
                 StaleConfig.WasRemoved(node, cluster.Status)
                     ? "It was removed. Stop it, then remove it from the file."
-                    : $"{advice.TakeIn(Name(node))}, or remove it from the file.");
+                    : $"{advice.TakeIn(Name(node))}, or remove it from the file. If it was a member before the first host was rebuilt, "
+                        + $"this is a second cluster: start the node instead, and see {RecoveryGuide.TwoClusters}.");
         }
 
         foreach (ClusterNodeStatus node in cluster.Status.Nodes.Where(node => !node.Configured))

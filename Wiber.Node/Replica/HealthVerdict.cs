@@ -74,7 +74,7 @@ internal static class HealthRules
         HealthVerdict.LacksArchive => ("rebuilding", "lacks archived messages and is fetching them from other nodes"),
         HealthVerdict.CatchingUp => ("catching_up", "is catching up"),
         HealthVerdict.DataMissing => ("data_missing", "has been a member, but its data folder is empty; check that its disk is mounted, "
-            + "or allow a new, empty cluster with `wiber up --new-cluster`"),
+            + "run `wiber doctor` if other nodes have data, or allow a new, empty cluster with `wiber up --new-cluster`"),
         HealthVerdict.Joining => ("joining", "has not finished joining the cluster"),
         HealthVerdict.DiskUnreliable => ("disk_unreliable", "has a disk that keeps needing repairs"),
         _ => throw new ArgumentOutOfRangeException(nameof(verdict)),
