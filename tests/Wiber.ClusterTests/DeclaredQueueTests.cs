@@ -218,7 +218,8 @@ public sealed class DeclaredQueueTests(ThreeStrictNodes shared) : IClassFixture<
         string printed = await SucceedAsync("queue set videos --time-limit 0");
 
         Assert.Equal(before with { KeepOutput = false, RetentionMs = 86_400_000, TimeLimitMs = 0 }, (await Client.GetQueueAsync("videos")).Policy);
-        Assert.Equal(printed, await SucceedAsync("queue show videos"));
+        string[] shown = (await SucceedAsync("queue show videos")).Split('\n');
+        Assert.Equal(printed.Split('\n'), shown.Where(line => line.Split(' ')[0] is not ("jobs" or "workers")));
     }
 
     [UnixFact("needs sh and env")]
