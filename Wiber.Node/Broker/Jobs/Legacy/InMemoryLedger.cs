@@ -18,6 +18,14 @@ internal sealed partial class InMemoryLedger(GroupStep step, GroupEdit edit) : J
 
     private EndedJobs Ended => Queue.Ended;
 
+    private bool HasJobControl => Step.Table.Supports(ClusterFeature.JobControl);
+
+    public override JobState CountCrash(JobState state, JobNote note, bool wasOnlyJob) => HasJobControl
+        ? base.CountCrash(state, note, wasOnlyJob)
+        : state with { IsSuspect = true, Attempts = state.Attempts + (state.Phase == JobPhase.Started ? 1 : 0) };
+
+    public override JobNote? ToStored(JobNote note) => HasJobControl ? note with { IsFinal = false } : null;
+
     public override void Assign(Job job, JobState state) => Edit.UpdateJob(job, state);
 
     public override void Acknowledge(Job job)
@@ -81,6 +89,14 @@ internal sealed partial class InMemoryLedger(GroupStep step, GroupEdit edit) : J
     /// <summary>The due jobs are in memory already.</summary>
     public override void LoadDue(GroupMember member, int count)
     {
+    }
+
+    protected override void StoreTotals()
+    {
+        if (HasJobControl)
+        {
+            base.StoreTotals();
+        }
     }
 
     /// <summary>Cancels a job past the scan offset. Its record remains at least until the scan has skipped it.</summary>

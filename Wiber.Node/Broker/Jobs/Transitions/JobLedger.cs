@@ -20,14 +20,29 @@ internal abstract class JobLedger(GroupStep step, GroupEdit edit)
 
     public JobQueue Queue => edit.Group.Queue!;
 
-    public bool HasJobControl { get; } = step.Table.Supports(ClusterFeature.JobControl);
-
     public OutcomeTotals Totals { get; set; } = edit.Group.Totals;
 
     /// <summary>The scan offset of each partition that the entry has changed.</summary>
     protected SortedDictionary<TopicPartition, long> ScanOffsets { get; } = [];
 
     public void CountFailure() => Totals = Totals with { FailureStreak = Totals.FailureStreak + 1 };
+
+    /// <summary>A crash counts as an attempt only if no other job can have caused it, so an innocent job is never dead-lettered.</summary>
+    public virtual JobState CountCrash(JobState state, JobNote note, bool wasOnlyJob)
+    {
+        bool wasStarted = state.Phase == JobPhase.Started;
+        note = note with { Crashes = note.Crashes + 1 };
+        if (!wasStarted || !wasOnlyJob)
+        {
+            return state with { IsSuspect = state.IsSuspect || wasStarted, Note = note };
+        }
+
+        CountFailure();
+        return state with { Attempts = state.Attempts + 1, Note = note with { Error = JobNote.CrashError, MustRun = false } };
+    }
+
+    /// <summary>Returns the part of a failure's note that this ledger stores.</summary>
+    public virtual JobNote? ToStored(JobNote note) => note;
 
     /// <summary>How a job ends whose message no longer exists, or null if it exists.</summary>
     public JobPhase? FindRemoval(JobId id) =>
@@ -77,11 +92,13 @@ internal abstract class JobLedger(GroupStep step, GroupEdit edit)
             edit.SetOffset(partition, new CommittedOffset(first, "") { ScanOffset = scanOffset }, keepsRows: true);
         }
 
-        if (HasJobControl)
-        {
-            bool isResolved = Totals.Cancelled > edit.Group.Totals.Cancelled && Queue is { ErrorChars: 0, RetryingCount: 0 };
-            edit.SetTotals(isResolved ? Totals with { FailureStreak = 0 } : Totals);
-        }
+        StoreTotals();
+    }
+
+    protected virtual void StoreTotals()
+    {
+        bool isResolved = Totals.Cancelled > edit.Group.Totals.Cancelled && Queue is { ErrorChars: 0, RetryingCount: 0 };
+        edit.SetTotals(isResolved ? Totals with { FailureStreak = 0 } : Totals);
     }
 
     /// <summary>Counts a death as one failure in the streak, however many attempts it took.</summary>

@@ -46,31 +46,12 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
         foreach (Job job in jobs)
         {
             JobState state = hasCrashed
-                ? CountCrash(ledger, job.State, Attribute(job.State.Details, step, edit, member), wasOnlyJob: jobs.Length == 1)
+                ? ledger.CountCrash(job.State, Attribute(job.State.Details, step, edit, member), wasOnlyJob: jobs.Length == 1)
                 : job.State;
             ledger.Return(job, state with { Phase = JobPhase.Waiting, TimeUs = step.TimestampUs });
         }
 
         ledger.Complete();
-    }
-
-    /// <summary>A crash counts as an attempt only if no other job can have caused it, so an innocent job is never dead-lettered.</summary>
-    private static JobState CountCrash(JobLedger ledger, JobState state, JobNote note, bool wasOnlyJob)
-    {
-        bool wasStarted = state.Phase == JobPhase.Started;
-        if (!ledger.HasJobControl)
-        {
-            return state with { IsSuspect = true, Attempts = state.Attempts + (wasStarted ? 1 : 0) };
-        }
-
-        note = note with { Crashes = note.Crashes + 1 };
-        if (!wasStarted || !wasOnlyJob)
-        {
-            return state with { IsSuspect = state.IsSuspect || wasStarted, Note = note };
-        }
-
-        ledger.CountFailure();
-        return state with { Attempts = state.Attempts + 1, Note = note with { Error = JobNote.CrashError, MustRun = false } };
     }
 
     /// <summary>Records where and when a job failed, because the member is usually gone before a user looks.</summary>
@@ -171,13 +152,13 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
         {
             Attempts = attempts,
             IsSuspect = false,
-            Note = ledger.HasJobControl ? Attribute(failed, step, edit, command.Member) : null,
+            Note = ledger.ToStored(Attribute(failed, step, edit, command.Member)),
         };
         ledger.CountFailure();
         int attemptsMax = Policy?.Attempts ?? failure.AttemptsMax;
         if (attemptsMax > 0 && attempts >= attemptsMax && counted.Phase != JobPhase.Cancelling)
         {
-            JobNote? note = step.Table.Supports(ClusterFeature.JobRows) ? counted.Details with { IsFinal = true } : counted.Note;
+            JobNote? note = ledger.ToStored(counted.Details with { IsFinal = true });
             ledger.Assign(job, counted with { Phase = JobPhase.Exhausted, Note = note });
         }
         else

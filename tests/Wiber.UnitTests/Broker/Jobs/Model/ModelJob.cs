@@ -1,4 +1,3 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;
