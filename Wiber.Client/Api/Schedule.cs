@@ -64,6 +64,11 @@ public sealed class Schedule
 
     internal JsonElement Json { get; }
 
+    /// <summary>Why <see cref="RecentRuns"/> is empty whether or not the schedule has run, or null.</summary>
+    internal string? HiddenRunsWarning => Message is null
+        ? $"the runs of schedule {Name} are hidden, because this token may not read its topic"
+        : null;
+
     /// <summary>Reads the text of <see cref="Message"/>, which lacks only the position of a stored message.</summary>
     /// <exception cref="JsonException">The text is not such a message.</exception>
     internal static OutgoingMessage ParseMessage(string json) => OutgoingMessage.Copy(ReadMessage(json));

@@ -44,7 +44,8 @@ public sealed class StopWiberJobCommand : RunCommand
 
     internal override bool ReturnsJobs => PassThru;
 
-    internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token) =>
+    internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(
+        ClusterConnection connection, JobControl control, JobRange[] jobs, CancellationToken token) =>
         control.CancelAsync(jobs, token);
 
     private protected override void ProcessRun(ClusterConnection connection) =>
@@ -68,6 +69,8 @@ public sealed class StopWiberJobCommand : RunCommand
 [OutputType(typeof(WiberJob))]
 public sealed class RestartWiberJobCommand : RunCommand
 {
+    private readonly Dictionary<ClusterConnection, RetryOrder> _orders = [];
+
     /// <summary>Returns the jobs with their new states.</summary>
     [Parameter]
     public SwitchParameter PassThru { get; set; }
@@ -78,8 +81,34 @@ public sealed class RestartWiberJobCommand : RunCommand
 
     internal override bool ReturnsJobs => PassThru;
 
-    internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token) =>
-        control.RetryAsync(jobs, token);
+    internal override async Task<IReadOnlyList<QueueJob>> ApplyAsync(
+        ClusterConnection connection, JobControl control, JobRange[] jobs, CancellationToken token)
+    {
+        // A piped job may have been exported, so only its current state shows whether it is a follow-up.
+        _orders.TryAdd(connection, new RetryOrder());
+        return _orders[connection].DeferFollowUps(await control.ReadAsync(jobs, token).ConfigureAwait(false)) is [_, ..] others
+            ? await control.RetryAsync(others, token).ConfigureAwait(false)
+            : [];
+    }
+
+    internal override void End()
+    {
+        base.End();
+        foreach ((ClusterConnection connection, RetryOrder order) in _orders)
+        {
+            foreach (string warning in Run is not null ? [] : Await(token => order.FindWarningsAsync(
+                connection.Client, run => $"Restart-WiberJob -Run {ShellQuote.PowerShell(run)}", token)))
+            {
+                Advise(warning);
+            }
+
+            foreach (QueueJob[] jobs in order.ListFollowUps())
+            {
+                JobControl control = CreateControl(connection, jobs[0].Queue);
+                Guard(control.Queue, () => WriteResults(connection, control, Await(token => control.RetryAsync(jobs, token))));
+            }
+        }
+    }
 
     private protected override void ProcessRun(ClusterConnection connection) =>
         ChangeRun(connection, (jobs, token) => jobs.ListToRetryAsync(token));
@@ -152,7 +181,8 @@ public sealed class WaitWiberJobCommand : RunCommand
         }
     }
 
-    internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token) =>
+    internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(
+        ClusterConnection connection, JobControl control, JobRange[] jobs, CancellationToken token) =>
         control.WaitAsync(jobs, (TimeSpan?)Timeout, token);
 
     private protected override void ProcessRun(ClusterConnection connection) =>
@@ -278,7 +308,8 @@ public abstract class JobCommand : ClusterCommand
 
     internal virtual bool RequiresKeyMatch => false;
 
-    internal abstract Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token);
+    internal abstract Task<IReadOnlyList<QueueJob>> ApplyAsync(
+        ClusterConnection connection, JobControl control, JobRange[] jobs, CancellationToken token);
 
     internal override void ProcessInput()
     {
@@ -378,7 +409,33 @@ public abstract class JobCommand : ClusterCommand
             }
 
             JobRange[] page = jobs[done..Math.Min(done + pageSize, jobs.Length)];
-            WriteResults(connection, control, Await(token => ApplyAsync(control, page, token)));
+            WriteResults(connection, control, Await(token => ApplyAsync(connection, control, page, token)));
+        }
+    }
+
+    private protected void WriteResults(ClusterConnection connection, JobControl control, IReadOnlyList<QueueJob> states)
+    {
+        foreach (QueueJob state in states)
+        {
+            var job = new WiberJob(state, connection.ConfigOrAddresses);
+            if (ParameterSetName == nameof(RunCommand.Run) && state.Status == JobStatus.Done && control.Errors.ContainsKey(state))
+            {
+                // The job has succeeded since it was listed.
+                continue;
+            }
+
+            if (control.Errors.TryGetValue(state, out string? error))
+            {
+                string remedy = state.WaitsFor is { } run
+                    ? $"To see the jobs that it waits for, run: Get-WiberJob -Run {ShellQuote.PowerShell(run)}"
+                    : "Select the jobs with Get-WiberJob -State, and pipe them in.";
+                var failure = new Failure("JobEnded", ErrorCategory.InvalidOperation, remedy, EndsPipeline: false);
+                Tell(new CommandException(failure, error), failure, job);
+            }
+            else if (ReturnsJobs)
+            {
+                WriteObject(job);
+            }
         }
     }
 
@@ -405,29 +462,6 @@ public abstract class JobCommand : ClusterCommand
         QueueJob job = JobSearch.FindInAnyQueue(this, name);
         Queue = job.Queue;
         Add(connection, job, name);
-    }
-
-    private void WriteResults(ClusterConnection connection, JobControl control, IReadOnlyList<QueueJob> states)
-    {
-        foreach (QueueJob state in states)
-        {
-            var job = new WiberJob(state, connection.ConfigOrAddresses);
-            if (ParameterSetName == nameof(RunCommand.Run) && state.Status == JobStatus.Done && control.Errors.ContainsKey(state))
-            {
-                // The job has succeeded since it was listed.
-                continue;
-            }
-
-            if (control.Errors.TryGetValue(state, out string? error))
-            {
-                var failure = new Failure("JobEnded", ErrorCategory.InvalidOperation, "Select the jobs with -State.", EndsPipeline: false);
-                Tell(new CommandException(failure, error), failure, job);
-            }
-            else if (ReturnsJobs)
-            {
-                WriteObject(job);
-            }
-        }
     }
 
     private void Add(ClusterConnection connection, QueueJob? found, string? name)

@@ -72,12 +72,13 @@ public sealed class ReceiveWiberJobCommand : JobCommand
         }
     }
 
-    internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(JobControl control, JobRange[] jobs, CancellationToken token) =>
+    internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(
+        ClusterConnection connection, JobControl control, JobRange[] jobs, CancellationToken token) =>
         control.ReadAsync(jobs, token);
 
     private protected override void Apply(ClusterConnection connection, JobControl control, JobRange[] jobs)
     {
-        IReadOnlyList<QueueJob>? states = Wait ? null : Await(token => ApplyAsync(control, jobs, token));
+        IReadOnlyList<QueueJob>? states = Wait ? null : Await(token => ApplyAsync(connection, control, jobs, token));
         foreach ((QueueJob job, JobOutput? output) in Enumerate(
             token =>
                 states is null ? control.ReceiveAsync(jobs, (TimeSpan?)Timeout, token) : control.AddOutputsAsync(states, token)))

@@ -47,6 +47,7 @@ public sealed class GetWiberScheduleCommand : ClusterCommand
                 WriteWarning($"schedule {schedule.Name} cannot run: {error}");
             }
 
+            Advise(schedule.LastRun is null ? null : schedule.HiddenRunsWarning);
             missing.Remove(schedule.Name);
             WriteObject(new WiberSchedule(schedule, connection.ConfigOrAddresses));
         }

@@ -109,7 +109,7 @@ internal static class JobsText
         TerminalText.Escape($"{run.Id} is {run.State} after {DurationOf(run, DateTimeOffset.UtcNow)}: {run}");
 
     /// <summary>
-    /// Returns a row of a schedule's history: the time, state, duration, all jobs, done jobs, dead jobs and ID.
+    /// Returns a row of a schedule's history: the time, state, duration, all jobs, done jobs, dead jobs, jobs that have died, and ID.
     /// </summary>
     public static Cell[] ToRow(ScheduleRun run, DateTimeOffset now) =>
     [
@@ -119,6 +119,7 @@ internal static class JobsText
         Cell.Of(run.Run?.Total),
         Cell.Of(run.Run?.Done),
         Cell.Of(run.Run?.Dead) with { Tone = run.Run?.Dead > 0 ? Tone.Bad : Tone.Plain },
+        Cell.Of(run.Run?.Died),
         new Cell(run.Id),
     ];
 

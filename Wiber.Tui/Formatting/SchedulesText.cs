@@ -44,13 +44,19 @@ internal static class SchedulesText
     public static IEnumerable<string> ToHistory(Schedule schedule, Palette palette, DateTimeOffset now)
     {
         TimeZoneInfo? zone = palette.Width is null ? null : FindZone(schedule);
-        var table = new TextTable($"time ({(zone is null ? "UTC" : schedule.TimeZone)})", "state", ">duration", ">jobs", ">done", ">dead", "run")
+
+        // Scripts rely on the columns of redirected output.
+        bool showsDied = palette.Width is not null && schedule.RecentRuns.Any(each => each.Run?.Died > each.Run?.Dead);
+        string[] died = showsDied ? [">died"] : [];
+        var table = new TextTable(
+            [$"time ({(zone is null ? "UTC" : schedule.TimeZone)})", "state", ">duration", ">jobs", ">done", ">dead", .. died, "run"])
         {
             Optional = [">done", ">duration", ">jobs"],
         };
         foreach (ScheduleRun run in schedule.RecentRuns)
         {
-            table.Add(ToRow(run, zone, now));
+            Cell[] row = ToRow(run, zone, now);
+            table.Add(showsDied ? row : [.. row[..^2], row[^1]]);
         }
 
         return table.Lines(palette);

@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
 
@@ -13,7 +14,7 @@ internal static class JobChangeVerbs
 
     private delegate Task<IReadOnlyList<QueueJob>> Change(JobControl control, IReadOnlyList<QueueJob> jobs);
 
-    private delegate IAsyncEnumerable<IReadOnlyList<QueueJob>> ListRun(RunJobs run);
+    private delegate IAsyncEnumerable<IReadOnlyList<QueueJob>> ListJobs(Action<string> warn);
 
     public static Verb CreateCancel() => new("cancel", "Cancel jobs, even while they run.", """
         A running job is cancelling until its worker has stopped it. Other queues and groups still receive its message. The
@@ -39,18 +40,48 @@ internal static class JobChangeVerbs
     public static Task<int> CancelAsync(
         CommandContext context, WiberClient client, string? queue, JobSelection selection) => RunAsync(
         context, client, queue, selection, "cancelled",
-        run => run.ListToCancelAsync(context.CancellationToken),
+        _ => queue is null
+            ? new RunJobs(client, selection.ReadFilter(context.Arguments)).ListToCancelAsync(context.CancellationToken)
+            : selection.ReadAsync(client, context, queue),
         (control, jobs) => control.CancelAsync([.. jobs.Select(job => job.ToRange())], context.CancellationToken));
 
     public static Task<int> RetryAsync(
         CommandContext context, WiberClient client, string? queue, JobSelection selection) => RunAsync(
         context, client, queue, selection, "retried",
-        run => run.ListToRetryAsync(context.CancellationToken),
+        warn => queue is null
+            ? new RunJobs(client, selection.ReadFilter(context.Arguments)).ListToRetryAsync(context.CancellationToken)
+            : OrderRetriesAsync(context, client, selection.ReadAsync(client, context, queue), warn),
         (control, jobs) => control.RetryAsync(jobs, context.CancellationToken));
+
+    /// <summary>Returns the command that retries a whole run.</summary>
+    public static string FormatRetry(string run) => $"wiber jobs retry --run {ShellQuote.Sh(run)}";
+
+    private static async IAsyncEnumerable<IReadOnlyList<QueueJob>> OrderRetriesAsync(
+        CommandContext context, WiberClient client, IAsyncEnumerable<IReadOnlyList<QueueJob>> pages, Action<string> warn)
+    {
+        var order = new RetryOrder();
+        await foreach (IReadOnlyList<QueueJob> page in pages)
+        {
+            if (order.DeferFollowUps(page) is [_, ..] jobs)
+            {
+                yield return jobs;
+            }
+        }
+
+        foreach (string warning in await order.FindWarningsAsync(client, FormatRetry, context.CancellationToken))
+        {
+            warn($"warning: {warning}");
+        }
+
+        foreach (QueueJob[] jobs in order.ListFollowUps())
+        {
+            yield return jobs;
+        }
+    }
 
     private static async Task<int> RunAsync(
         CommandContext context, WiberClient client, string? queue, JobSelection selection,
-        string effect, ListRun list, Change change)
+        string effect, ListJobs list, Change change)
     {
         var printer = new JobPrinter(context, needsQueue: queue is null) { TerminalRowsMax = JobsVerb.TableRows };
         (ErrorList errors, ErrorList finished) = (new(), new());
@@ -58,9 +89,7 @@ internal static class JobChangeVerbs
         try
         {
             using var progress = new ProgressLine(context.Streams) { IsHidden = printer.IsVisible };
-            await foreach (IReadOnlyList<QueueJob> page in queue is null
-                ? list(new RunJobs(client, selection.ReadFilter(context.Arguments)))
-                : selection.ReadAsync(client, context, queue))
+            await foreach (IReadOnlyList<QueueJob> page in list(progress.Warn))
             {
                 var control = new JobControl(client, page[0].Queue, _ => { });
                 matchCount += page.Count;

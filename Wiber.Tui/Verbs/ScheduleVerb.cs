@@ -217,6 +217,12 @@ internal static class ScheduleVerb
     {
         Schedule schedule = (await client.GetSchedulesAsync(context.CancellationToken)).FirstOrDefault(each => each.Name == name)
             ?? throw new CommandException(ExitCode.Failed, $"schedule \"{name}\" does not exist");
+        if (schedule.HiddenRunsWarning is { } warning)
+        {
+            context.Error.WriteLine($"wiber: {warning}");
+            return;
+        }
+
         context.Print(context.IsJson ? schedule.RecentRuns.Select(JsonLine.Of)
             : schedule.RecentRuns.Count == 0 ? ["no runs"]
             : SchedulesText.ToHistory(schedule, context.Palette, DateTimeOffset.UtcNow));

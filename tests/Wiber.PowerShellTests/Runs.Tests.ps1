@@ -53,12 +53,36 @@ Describe 'A run' {
         $null = 1..3 | Start-WiberJob $rows -Parent $parent
         $waiting = Start-WiberJob $summary -After "$split/day"
         $waiting.StatusMessage | Should -Be "waits for run $split/day"
-        { $waiting | Restart-WiberJob } | Should -Throw '*early*waits for run*'
+        $refused = { $waiting | Restart-WiberJob } | Should -Throw '*early*waits for run*' -PassThru
+        $refused.ErrorDetails.RecommendedAction | Should -BeLike "*Get-WiberJob -Run *$split/day*"
 
         & $Cancel
 
         { Wait-WiberJob -Run "$split/day" } | Should -Throw '*is cancelled: 5 cancelled*' -ErrorId 'RunFailed,*'
         $summary | Should -Not -Exist
+    }
+
+    It 'retries its summary <Outcome>' -ForEach @(
+        @{ Outcome = 'last in a pipeline'; Count = 2; Dead = 0; Warning = '' }
+        @{ Outcome = 'alone with a warning'; Count = 1; Dead = 1; Warning = '*1 other dead job*Restart-WiberJob -Run *' }
+    ) {
+        $parent = Start-WiberJob $split -Id day
+        $null = Start-WiberJob $rows -Parent $parent
+        $null = Start-WiberJob $summary -After $parent
+        $null = Register-WiberHandler $split { }
+        $null = $rows, $summary | ForEach-Object { Register-WiberHandler $_ { throw 'no account' } }
+        { Wait-WiberJob -Run "$split/day" 3>$null } | Should -Throw '*2 dead, 1 done*'
+        Get-WiberHandler | Unregister-WiberHandler
+
+        $failed = $summary, $rows | ForEach-Object { Get-WiberJob $_ -State Dead }
+        $retried = $failed | Select-Object -First $Count | Restart-WiberJob -PassThru -WarningVariable warned 3>$null
+
+        $retried[-1].Queue | Should -Be $summary
+        "$warned" | Should -BeLike $Warning
+        $null = Register-WiberHandler $summary { Set-Content $using:summary $_.Run.Dead }
+        $null = Register-WiberHandler $rows { }
+        $null = $retried | Wait-WiberJob
+        Get-Content $summary | Should -Be $Dead
     }
 
     It 'rejects the children of an attempt that has ended' -Tag InProcess {
@@ -139,7 +163,7 @@ if ($Row.Amount -in 1500, 1700, 1900 -and -not (Test-Path fixed)) { throw 'no ac
         Wait-Until { Get-Alert } -For 'the alert'
         Get-Alert | Should -Match 'no account'
         $shown = Invoke-Expression $list | Out-String -Width 80
-        $shown | Should -Match '(?m)dead +\d[\dms ]+ 1999 +3 nightly@\w+\s*$'
+        $shown | Should -Match '(?m)dead +\d[\dms ]+ 1999 +3 +3 nightly@\w+\s*$'
         $shown | Should -Not -Match '\b(group|member|lag|partition|offset)'
         $shown | Should -Match '(?s)/c1500.*no account.*line 3'
 

@@ -53,31 +53,28 @@ internal sealed class RunJobs(WiberClient client, JobFilter filter)
         ListAsync(filter.State, max, cancellationToken);
 
     /// <summary>
-    /// Lists the jobs to retry: by default, those that have failed. Each list has the jobs of one queue. Follow-ups come last, the
-    /// innermost first, because one that is retried before the jobs that it waits for would start at once.
+    /// Lists the jobs to retry: by default, those that have failed. Each list has the jobs of one queue, and the lists
+    /// are in the order of <see cref="RetryOrder"/>.
     /// </summary>
     public async IAsyncEnumerable<IReadOnlyList<QueueJob>> ListToRetryAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         // In the other order, a dead job that fails again would be retried twice.
         string[] states = filter.State is { } only ? [only] : [JobStatus.Retrying.ToName(), JobStatus.Dead.ToName()];
-        var followUps = new List<QueueJob>();
+        var order = new RetryOrder();
         foreach (string state in states)
         {
             await foreach (IReadOnlyList<QueueJob> page in
                 ListAsync(state, long.MaxValue, cancellationToken).ConfigureAwait(false))
             {
-                followUps.AddRange(page.Where(job => job.FollowUpLevel is not null));
-                foreach (QueueJob[] jobs in SplitByQueue(page.Where(job => job.FollowUpLevel is null)))
+                foreach (QueueJob[] jobs in SplitByQueue(order.DeferFollowUps(page)))
                 {
                     yield return jobs;
                 }
             }
         }
 
-        foreach (QueueJob[] jobs in followUps.DistinctBy(job => (job.Queue, job.TopicNumber, job.Partition, job.Offset))
-            .GroupBy(job => (job.FollowUpLevel, job.Queue)).OrderByDescending(group => group.Key.FollowUpLevel)
-            .SelectMany(group => group.Chunk(WiberClient.JobsPerRequest)))
+        foreach (QueueJob[] jobs in order.ListFollowUps())
         {
             yield return jobs;
         }

@@ -58,6 +58,9 @@ internal static class JobEffects
     /// <exception cref="WiberApiException">The request failed, or had no effect.</exception>
     public static async Task<string> SteerAsync(WiberClient client, Effect.SteerJob steer, CancellationToken cancellationToken)
     {
+        var order = new RetryOrder();
+        order.DeferFollowUps(steer.Command == MonitorCommand.CancelJob ? [] : [steer.Job]);
+        IReadOnlyList<string> warnings = await order.FindWarningsAsync(client, JobChangeVerbs.FormatRetry, cancellationToken);
         var control = new JobControl(client, steer.Job.Queue, _ => { });
         IReadOnlyList<QueueJob> result = await (steer.Command == MonitorCommand.CancelJob
             ? control.CancelAsync([steer.Job.ToRange()], cancellationToken)
@@ -69,6 +72,6 @@ internal static class JobEffects
         }
 
         string moved = JobNames.Of(job) == JobNames.Of(steer.Job) ? "" : $" as {JobsPage.NameOf(job)}";
-        return $"{JobsPage.NameOf(steer.Job)} is {ActionText.Line(job.State)}{moved}";
+        return string.Join("; ", warnings.Prepend($"{JobsPage.NameOf(steer.Job)} is {ActionText.Line(job.State)}{moved}"));
     }
 }

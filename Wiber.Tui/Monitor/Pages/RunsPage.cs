@@ -16,7 +16,8 @@ internal sealed record RunsPage(Schedule Schedule) : FilterablePage(KeyScope.Lis
 
     protected override string Name => $"Schedule {Schedule.Name}: recent runs ({(Zone is null ? "UTC" : Schedule.TimeZone)})";
 
-    protected override string NoRowsText => "No runs are recorded.";
+    protected override string NoRowsText =>
+        Schedule.HiddenRunsWarning is null ? "No runs are recorded." : "The runs are hidden, because this token may not read the topic.";
 
     public RunsPage Show(IReadOnlyList<Schedule> schedules)
     {

@@ -52,8 +52,8 @@ internal static class ListRows
 
     private static readonly GridColumn[] Runs =
     [
-        new("TIME"), new("STATE"), new("DURATION", true), new("JOBS", true), new("DONE", true), new("DEAD", true),
-        new("RUN", IsName: true),
+        new("TIME"), new("STATE"), new("DURATION", true), new("JOBS", true), new("DONE", true, 1), new("DEAD", true),
+        new("DIED", true), new("RUN", IsName: true),
     ];
 
     private static readonly GridColumn[] Partitions =

@@ -15,7 +15,8 @@ import { describeRun, runAddress, tones } from './states.js';
  *   name: string, shortName: string, id?: string, key?: string, preview?: string, longPreview?: string,
  *   workerName?: string, since?: string, nextRetry?: string, lastError?: string,
  *   time?: string, failedAt?: string, errorSummary?: string, progress?: string, lastAttempt?: Attempt, changedBy?: string, changedAt?: string,
- *   parent?: string, waitsFor?: string, run?: import('./states.js').RunSummary, canRetry: boolean, canCancel: boolean }} Job
+ *   parent?: string, waitsFor?: string, followUpLevel?: number,
+ *   run?: import('./states.js').RunSummary, canRetry: boolean, canCancel: boolean }} Job
  * @typedef {{ job: Job }} JobView The node's job, beside the values that the gateway adds.
  * @typedef {(pressed: HTMLElement, action: 'retry' | 'cancel', jobs: Job[]) => unknown} Act
  */

@@ -215,14 +215,19 @@ async function describeRest(queue, view) {
 }
 
 /**
- * Jobs that wait for a run come first, because cancelling the others would start them.
+ * Jobs that wait for a run come first, because cancelling the others would start them. A retry takes follow-ups last, the
+ * innermost first, so that they wait for the other jobs again.
  * @param {keyof actions} action
  * @param {Job[]} jobs
  */
 async function send(action, jobs) {
   const ordered = jobs.toSorted((a, b) => Number(!a.waitsFor) - Number(!b.waitsFor));
-  for (const queue of new Set(ordered.map(job => job.queue))) {
-    await sendToQueue(queue, action, ordered.filter(job => job.queue === queue));
+  const levelOf = (/** @type {Job} */ job) => action === 'retry' ? job.followUpLevel ?? Infinity : 0;
+  for (const level of [...new Set(jobs.map(levelOf))].toSorted((a, b) => b - a)) {
+    const stage = ordered.filter(job => levelOf(job) === level);
+    for (const queue of new Set(stage.map(job => job.queue))) {
+      await sendToQueue(queue, action, stage.filter(job => job.queue === queue));
+    }
   }
 }
 
