@@ -118,6 +118,13 @@ public sealed class MembershipTests
         await cluster.KillAllAsync();
         await Task.WhenAll(cluster.NodeIds.Select(cluster.WipeAsync));
 
+        // A host with a marker has been a member, so its next start is not a first one.
+        string root = Path.GetDirectoryName(cluster.Config.FilePath)!;
+        foreach (string markers in Directory.GetDirectories(root, "wiber-markers", SearchOption.AllDirectories))
+        {
+            Directory.Delete(markers, recursive: true);
+        }
+
         await cluster.Node("n1").StartAsync();
         await cluster.Node("n2").StartAsync();
         await cluster.WaitForLogAsync("n1", "waiting for n3 to start for the first time");
