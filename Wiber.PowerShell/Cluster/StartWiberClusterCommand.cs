@@ -58,6 +58,7 @@ public sealed class StartWiberClusterCommand : ClusterCommand
     /// </summary>
     [Parameter]
     [ValidateRange(1, ClusterConfig.NodesMax)]
+    [Alias("N")] // -NewCluster would make this abbreviation ambiguous.
     public int? Nodes { get; set; }
 
     /// <summary>Creates a temporary cluster on free ports, which is removed when the session ends.</summary>
