@@ -119,8 +119,8 @@ public sealed class MembershipTests
         await Task.WhenAll(cluster.NodeIds.Select(cluster.WipeAsync));
 
         // A host with a marker has been a member, so its next start is not a first one.
-        string root = Path.GetDirectoryName(cluster.Config.FilePath)!;
-        foreach (string markers in Directory.GetDirectories(root, "wiber-markers", SearchOption.AllDirectories))
+        foreach (string markers in cluster.NodeIds.SelectMany(
+            id => Directory.GetDirectories(Path.GetDirectoryName(cluster.ConfigOf(id).FilePath)!, "wiber-markers")))
         {
             Directory.Delete(markers, recursive: true);
         }
