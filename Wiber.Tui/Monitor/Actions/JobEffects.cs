@@ -37,7 +37,7 @@ internal static class JobEffects
         }
         while (jobs.Count < wanted && page.Next is not null && ++requests < RequestsMax);
 
-        // A whole name finds its job however far back it is, and also if it has finished.
+        // A whole name finds its job at any position, even if the job has finished.
         if (jobs.Count == 0 && load is { Text.Length: > 0, Queue: not null, After: null })
         {
             jobs.AddRange((await client.PollJobsAsync(load.Queue, load.Filter with { Id = load.Text }, null, PageSize, cancellationToken)).Jobs);
