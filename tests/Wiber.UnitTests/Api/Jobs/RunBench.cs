@@ -22,6 +22,13 @@ internal sealed class RunBench(Uri node, string? token) : IDisposable
 
     public WiberClient Client { get; } = new([node], LongTimeouts.Client with { Token = token });
 
+    /// <summary>Creates a schedule with the name of its queue, starts a run by hand, and returns the id of the run.</summary>
+    public async Task<string> StartScheduleAsync(string queue)
+    {
+        await Client.CreateScheduleAsync(queue, "0 2 29 2 *", queue, "go", new() { SkipIfUnfinished = true });
+        return (await Client.RunScheduleAsync(queue)).Id!;
+    }
+
     public async Task<string> CreateQueueAsync(string prefix = "q", int attempts = 1)
     {
         string queue = $"{prefix}{Guid.NewGuid():n}";

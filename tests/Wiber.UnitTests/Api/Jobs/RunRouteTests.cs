@@ -3,10 +3,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Security;
-using Wiber.Tui.CommandLine;
-using Wiber.Tui.Formatting;
 using Wiber.UnitTests.Api.Security;
-using Wiber.UnitTests.Tui;
 
 namespace Wiber.UnitTests.Api.Jobs;
 
@@ -116,62 +113,6 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
         Assert.Equal("3 done (3 died)", Assert.Single(total.Runs!)!.ToString());
     }
 
-    [Theory]
-    [InlineData("night/sum night/ana", 0, "^$")]
-    [InlineData("night/sum", 1, "still has 1 other dead job, .* wiber jobs retry --run .*/night")]
-    public async Task A_retry_of_named_jobs_takes_the_follow_up_last_or_warns(string names, int dead, string warning)
-    {
-        string queue = await _admin.CreateQueueAsync();
-        await _admin.StartAsync(queue, "", "night");
-        await _admin.StartAsync(queue, $"after={queue}/night", "sum");
-        await _admin.StartAsync(queue, $"parent={queue}/night", "ana");
-        await _admin.RunNextAsync(queue);
-        await _admin.RunNextAsync(queue, fails: true);
-        await _admin.RunNextAsync(queue, fails: true);
-
-        ConsoleRun retried = await RunCliAsync(ApiRole.Admin, $"jobs retry {queue} {names} --json");
-
-        Assert.Equal(ExitCode.Done, retried.ExitCode);
-        Assert.Matches("night/sum", retried.Output.TrimEnd().Split('\n')[^1]);
-        Assert.Matches(warning, retried.Error);
-        if (dead == 0)
-        {
-            await _admin.RunNextAsync(queue);
-        }
-
-        Assert.Equal(dead, Assert.Single((await _admin.LeaseAsync(queue)).Runs!)!.Dead);
-    }
-
-    [Fact]
-    public async Task A_history_in_a_terminal_shows_the_jobs_that_died_after_they_are_cancelled()
-    {
-        string queue = await _admin.CreateQueueAsync();
-        await StartScheduleAsync(_admin, queue);
-        await _admin.RunNextAsync(queue, fails: true);
-        await RunCliAsync(ApiRole.Admin, $"jobs cancel --run {queue}");
-        Schedule schedule = (await _admin.Client.GetSchedulesAsync()).Single(each => each.Name == queue);
-
-        string[] Format(int? width) => [.. SchedulesText.ToHistory(schedule, new Palette(false, width), DateTimeOffset.UtcNow)];
-
-        Assert.Matches(@"DEAD  DIED  RUN\n.* 0 +1  \S+$", string.Join('\n', Format(80)));
-        Assert.All(Format(80), line => Assert.InRange(line.Length, 1, 80));
-        Assert.EndsWith("DONE  DEAD  RUN", Format(null)[0], StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("")]
-    [InlineData(" --json")]
-    public async Task A_monitor_is_told_that_a_history_is_hidden(string option)
-    {
-        string queue = await _admin.CreateQueueAsync();
-        await StartScheduleAsync(_admin, queue);
-
-        ConsoleRun history = await RunCliAsync(ApiRole.Monitor, $"schedule history {queue}{option}");
-
-        Assert.Equal((ExitCode.Done, ""), (history.ExitCode, history.Output));
-        Assert.Contains("this token may not read its topic", history.Error, StringComparison.Ordinal);
-    }
-
     [Fact]
     public async Task A_parent_that_runs_again_starts_nothing_twice_and_reports_a_changed_input()
     {
@@ -262,7 +203,7 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
     public async Task A_schedule_has_the_run_of_a_message_that_precedes_its_queue()
     {
         (string split, string rows) = ($"q{Guid.NewGuid():n}", await _admin.CreateQueueAsync());
-        string run = await StartScheduleAsync(_admin, split);
+        string run = await _admin.StartScheduleAsync(split);
         await _admin.PutAsync($"/v1/queues/{split}?from=earliest");
 
         await _admin.StartAsync(rows, $"parent={split}/{run}", "ana");
@@ -277,7 +218,7 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
         string split = await _admin.CreateQueueAsync();
         await _admin.Client.JoinGroupAsync($"a{split}", "w", new GroupJoin { Topics = [split], Queue = true });
 
-        await StartScheduleAsync(_admin, split);
+        await _admin.StartScheduleAsync(split);
         await _admin.RunNextAsync(split);
 
         Assert.Equal("done: go done", await _admin.ListAsync(split));
@@ -352,7 +293,7 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
         using var shop = new RunBench(node.Http.BaseAddress!, await AddTeamAsync("sales"));
         using var other = new RunBench(node.Http.BaseAddress!, await AddTeamAsync("other"));
         (string ours, string theirs) = (await shop.CreateQueueAsync("sales."), await other.CreateQueueAsync("other."));
-        string run = await StartScheduleAsync(shop, ours);
+        string run = await shop.StartScheduleAsync(ours);
 
         JsonElement joined = await other.StartAsync(theirs, $"parent={ours}/{run}", "x");
         await other.PostAsync(
@@ -372,7 +313,7 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
     {
         using var monitor = new RunBench(node.Http.BaseAddress!, node.TokenOf(ApiRole.Monitor));
         string queue = await _admin.CreateQueueAsync();
-        string run = await StartScheduleAsync(_admin, queue);
+        string run = await _admin.StartScheduleAsync(queue);
 
         string[] names = [queue, run, $"{queue}/{run}", $"{queue}/nobody"];
 
@@ -405,7 +346,7 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
     public async Task A_schedule_reports_its_whole_run_but_waits_only_for_children()
     {
         (string split, string rows, _) = await CreateQueuesAsync();
-        string run = await StartScheduleAsync(_admin, split);
+        string run = await _admin.StartScheduleAsync(split);
         await _admin.StartAsync(rows, $"parent={split}/{run}", "child");
         await _admin.StartAsync(rows, "", $"{run}/prefixed");
         await _admin.RunNextAsync(split);
@@ -435,7 +376,7 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
     public async Task An_occurrence_ends_the_backoff_of_an_earlier_run_instead_of_overlapping_it()
     {
         (string split, string rows) = (await _admin.CreateQueueAsync(), await _admin.CreateQueueAsync(attempts: 3));
-        string run = await StartScheduleAsync(_admin, split);
+        string run = await _admin.StartScheduleAsync(split);
         await _admin.StartAsync(rows, $"parent={split}/{run}", "ana");
         await _admin.RunNextAsync(split);
         await _admin.RunNextAsync(rows, fails: true);
@@ -457,30 +398,9 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
         await _admin.Client.RemoveScheduleAsync(split);
     }
 
-    private static async Task<string> StartScheduleAsync(RunBench user, string queue)
-    {
-        await user.Client.CreateScheduleAsync(queue, "0 2 29 2 *", queue, "go", new() { SkipIfUnfinished = true });
-        return (await user.Client.RunScheduleAsync(queue)).Id!;
-    }
-
     private Task<string> AddTeamAsync(string name) =>
         node.AddTokenAsync(name, ApiRole.Admin, TokenRights.Of(ApiRole.Admin, [$"{name}.*"], [$"{name}.*"]));
 
     private async Task<(string Split, string Rows, string Summary)> CreateQueuesAsync() =>
         (await _admin.CreateQueueAsync(), await _admin.CreateQueueAsync(), await _admin.CreateQueueAsync());
-
-    private async Task<ConsoleRun> RunCliAsync(ApiRole role, string line)
-    {
-        string token = Path.GetTempFileName();
-        try
-        {
-            await File.WriteAllTextAsync(token, node.TokenOf(role));
-            return await ConsoleRun.OfAsync(
-                [.. line.Split(' '), "--config", $"{node.Http.BaseAddress}", "--token-file", token], "", CancellationToken.None);
-        }
-        finally
-        {
-            File.Delete(token);
-        }
-    }
 }

@@ -1,0 +1,87 @@
+using Wiber.Client.Api;
+using Wiber.Client.Security;
+using Wiber.Tui.CommandLine;
+using Wiber.Tui.Formatting;
+using Wiber.UnitTests.Api.Jobs;
+using Wiber.UnitTests.Api.Security;
+
+namespace Wiber.UnitTests.Tui;
+
+/// <summary>The commands that retry, cancel and show runs, against a node that requires tokens.</summary>
+public sealed class RunCommandTests(GuardedNode node) : IClassFixture<GuardedNode>, IDisposable
+{
+    private readonly RunBench _admin = new(node.Http.BaseAddress!, node.TokenOf(ApiRole.Admin));
+
+    public void Dispose() => _admin.Dispose();
+
+    [Theory]
+    [InlineData("night/sum night/ana", 0, "^$")]
+    [InlineData("night/sum", 1, "still has 1 other dead job, .* wiber jobs retry --run .*/night")]
+    public async Task A_retry_of_named_jobs_takes_the_follow_up_last_or_warns(string names, int dead, string warning)
+    {
+        string queue = await _admin.CreateQueueAsync();
+        await _admin.StartAsync(queue, "", "night");
+        await _admin.StartAsync(queue, $"after={queue}/night", "sum");
+        await _admin.StartAsync(queue, $"parent={queue}/night", "ana");
+        await _admin.RunNextAsync(queue);
+        await _admin.RunNextAsync(queue, fails: true);
+        await _admin.RunNextAsync(queue, fails: true);
+
+        ConsoleRun retried = await RunCliAsync(ApiRole.Admin, $"jobs retry {queue} {names} --json");
+
+        Assert.Equal(ExitCode.Done, retried.ExitCode);
+        Assert.Matches("night/sum", retried.Output.TrimEnd().Split('\n')[^1]);
+        Assert.Matches(warning, retried.Error);
+        if (dead == 0)
+        {
+            await _admin.RunNextAsync(queue);
+        }
+
+        Assert.Equal(dead, Assert.Single((await _admin.LeaseAsync(queue)).Runs!)!.Dead);
+    }
+
+    [Fact]
+    public async Task A_history_in_a_terminal_shows_the_jobs_that_died_after_they_are_cancelled()
+    {
+        string queue = await _admin.CreateQueueAsync();
+        await _admin.StartScheduleAsync(queue);
+        await _admin.RunNextAsync(queue, fails: true);
+        await RunCliAsync(ApiRole.Admin, $"jobs cancel --run {queue}");
+        Schedule schedule = (await _admin.Client.GetSchedulesAsync()).Single(each => each.Name == queue);
+
+        string[] Format(int? width) => [.. SchedulesText.ToHistory(schedule, new Palette(false, width), DateTimeOffset.UtcNow)];
+
+        Assert.Matches(@"DEAD  DIED  RUN\n.* 0 +1  \S+$", string.Join('\n', Format(80)));
+        Assert.All(Format(80), line => Assert.InRange(line.Length, 1, 80));
+        Assert.EndsWith("DONE  DEAD  RUN", Format(null)[0], StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(" --json")]
+    public async Task A_monitor_is_told_that_a_history_is_hidden(string option)
+    {
+        string queue = await _admin.CreateQueueAsync();
+        await _admin.StartScheduleAsync(queue);
+
+        ConsoleRun history = await RunCliAsync(ApiRole.Monitor, $"schedule history {queue}{option}");
+
+        Assert.Equal((ExitCode.Done, ""), (history.ExitCode, history.Output));
+        Assert.Contains("this token may not read its topic", history.Error, StringComparison.Ordinal);
+    }
+
+    private async Task<ConsoleRun> RunCliAsync(ApiRole role, string line)
+    {
+        string token = Path.GetTempFileName();
+        try
+        {
+            await File.WriteAllTextAsync(token, node.TokenOf(role));
+            return await ConsoleRun.OfAsync(
+                [.. line.Split(' '), "--config", $"{node.Http.BaseAddress}", "--token-file", token], "", CancellationToken.None);
+        }
+        finally
+        {
+            File.Delete(token);
+        }
+    }
+}
