@@ -24,14 +24,19 @@ internal sealed partial class SimulatedNode
     /// <summary>Makes the node's requests for archived messages fail.</summary>
     public bool IsFetchBlocked { get; set; }
 
-    /// <summary>Whether reads may fail because of <see cref="OmitArchivedEntries"/>.</summary>
-    public bool MayHaveGap { get; set; }
+    /// <summary>
+    /// The first state that needs none of the entries that <see cref="OmitArchivedEntries"/> removed. A gap whose messages were deleted
+    /// is never fetched, so it fails reads again while the node replays an older snapshot.
+    /// </summary>
+    public LogIndex GapClosedAt { get; set; }
 
     public bool KnowsOfArchiveLoss => IsUp && !Archiver.Status.IsComplete;
 
     private Archiver Archiver => Runtime.Storage.Archiver;
 
     private ArchiveView View => _data!.Archive.View;
+
+    private bool MayHaveGap => Broker.AppliedIndex < GapClosedAt;
 
     private bool HasCorruptArchive => _archiveRecord.CorruptFile is not null;
 
@@ -80,7 +85,7 @@ internal sealed partial class SimulatedNode
         Array.ForEach([.. entries[..first], .. entries[end..]], each => blocks.Add(each.Key, each.Entry, blockBytes));
         blocks.Flush();
         _data.Archive.Publish(writer, default);
-        MayHaveGap = true;
+        GapClosedAt = LogIndex.MaxValue;
         ArchivedEntry last = entries[end - 1].Entry;
         var gap = new ArchiveGap(key, start.BaseOffset, last.EndOffset, start.Entry.Index.Previous, last.Entry.Index);
         _world.Trace.Line(Name, $"its archive lacks {gap}");

@@ -33,7 +33,7 @@ internal sealed class GapDrill(World world, List<SimulatedNode> members, FaultIn
 
         node.IsFetchBlocked = false;
         waitFor(() => node.IsUp && node.IsArchiveAtRest && node.TryReadEverything(), "the gap is fetched");
-        node.MayHaveGap = false;
+        node.GapClosedAt = node.AppliedIndex;
     }
 
     private void Delete(ArchivedPartition key, long offset)

@@ -18,6 +18,7 @@ internal sealed class ClusterClient
     private readonly IReadOnlyList<SimulatedNode> _nodes;
     private readonly SimulatedTransport _transport;
     private readonly int[] _lives;
+    private readonly List<(PendingProposal Proposal, long Start)> _writes = [];
     private (SimulatedHost? Host, long End) _partition;
 
     public ClusterClient(World world, Random random, IReadOnlyList<SimulatedNode> nodes)
@@ -62,6 +63,7 @@ internal sealed class ClusterClient
         }
 
         _transport.Step(now);
+        _writes.RemoveAll(write => RaiseTimeouts(write.Proposal, now - write.Start));
     }
 
     /// <param name="method">Any method but GET is a write.</param>
@@ -85,6 +87,11 @@ internal sealed class ClusterClient
     public Func<Attempt?> Propose(SimulatedNode node, PendingProposal[] pending)
     {
         _world.Events.After(TravelUs(), () => Array.ForEach(pending, each => node.Propose(each)));
+        if (_world.IsHealed)
+        {
+            _writes.Add((pending[^1], _transport.Now));
+        }
+
         return () => Array.TrueForAll(pending, static each => each.Task.IsCompleted)
             ? Translate([.. pending.Select(each => each.Task.Result)])
             : null;
@@ -94,6 +101,22 @@ internal sealed class ClusterClient
     public Attempt Redirect(NodeId? leader) => leader is { } known
         ? new Attempt(AttemptOutcome.Redirected) { Leader = _transport.Hosts[NodeProfile.NumberOf(known.Value)].Address }
         : SimulatedTransport.Failure(AttemptOutcome.NotDone, WiberErrorCodes.NoLeader, 503);
+
+    /// <summary>
+    /// No retry policy can succeed with a timeout below the commit latency of a healthy cluster, so the application raises it to the
+    /// latency that the leader really had. Returns whether the write has completed.
+    /// </summary>
+    private bool RaiseTimeouts(PendingProposal write, long elapsedMs)
+    {
+        TimeSpan missing = TimeSpan.FromMilliseconds(elapsedMs) - _transport.Options.AttemptTimeout;
+        if (write.Task is { IsCompleted: true, Result.Status: ProposalStatus.Applied } && missing > _transport.ExtraTimeout)
+        {
+            _world.Tally.Add("clients whose timeout was below the commit latency", _transport.ExtraTimeout == TimeSpan.Zero ? 1 : 0);
+            _transport.ExtraTimeout = missing;
+        }
+
+        return write.Task.IsCompleted;
+    }
 
     private Func<Attempt?> Deliver(SimulatedHost host, ApiRequest request, Func<SimulatedNode, Func<Attempt?>> handle)
     {

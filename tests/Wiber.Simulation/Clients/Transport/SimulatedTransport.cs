@@ -26,6 +26,9 @@ internal sealed class SimulatedTransport
 
     public WiberClientOptions Options { get; }
 
+    /// <summary>The time that each later request gets beyond the timeouts of <see cref="Options"/>.</summary>
+    public TimeSpan ExtraTimeout { get; set; }
+
     public long Now => Policy.Time.Now;
 
     /// <summary>Every health check so far.</summary>
@@ -43,8 +46,8 @@ internal sealed class SimulatedTransport
         {
             Method = method,
             PathAndQuery = "/",
-            Timeout = Options.CallTimeout + wait,
-            AttemptTimeout = Options.AttemptTimeout + wait,
+            Timeout = Options.CallTimeout + ExtraTimeout + wait,
+            AttemptTimeout = Options.AttemptTimeout + ExtraTimeout + wait,
             Wait = wait,
         };
     }
