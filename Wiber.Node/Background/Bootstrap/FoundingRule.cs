@@ -100,7 +100,10 @@ internal sealed class FoundingRule(ClusterConfig cluster, NodeId self, bool isRe
         if (claim is { WasAdmitted: true } && newest.SharesNoDiskWith(own))
         {
             string reason = $"{DescribeClusters(own, newest)}; keep the data folder of {self}, and see {RecoveryGuide.TwoClusters}";
-            return isFinal ? new FoundingStep.Retire(reason) : new FoundingStep.Wait(reason);
+
+            // A node that has bootstrapped alone has replaced no member, and it is usually the one that must yield.
+            bool isReplaced = isFinal && newest is not { MembershipIndex: 1, Members.Count: 1 };
+            return isReplaced ? new FoundingStep.Retire(reason) : new FoundingStep.Wait(reason);
         }
 
         ClusterMember? member = newest.Members.FirstOrDefault(each => each.Id == self.Value);

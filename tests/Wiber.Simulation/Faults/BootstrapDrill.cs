@@ -85,6 +85,8 @@ internal sealed class BootstrapDrill(
         network.Heal();
         waitFor(() => first.Runtime.Health.Health.Verdict == HealthVerdict.SecondCluster, "the second cluster stops serving");
         world.Tally.Add("second clusters stopped by one survivor", down.Count > 0 ? 1 : 0);
+        world.RunTicks(AloneTicks);
+        Check.That(Members.All(node => node == first || node is not { IsUp: true, IsRetired: true }), $"a survivor has retired");
         down.ForEach(node => faults.Release(node));
         waitFor(() => Leader is not null && Members.All(node => node == first || node.IsHealthy), "the first cluster continues");
 

@@ -244,16 +244,15 @@ public sealed class FoundingRuleTests
     }
 
     [Fact]
-    public void A_survivor_of_another_cluster_is_not_advised_to_join()
+    public void A_survivor_of_another_cluster_is_not_advised_to_join_and_does_not_retire_for_a_rebuilt_host()
     {
         var own = new PlacedMembership(new LogIndex(5), MembershipOf(("n1", 91), ("n2", 2), ("n3", 3)));
         PeerIdentity leader = Knowing("n1", 1, [("n1", 1)]) with { IsLeader = true, LeaderPeerUrl = Leader, IsMembershipCommitted = true };
+        const string Reason = "two clusters are named c: that of this node (members n1, n2, n3), and that of n1 (members n1); "
+            + "keep the data folder of n3, and see docs/guides/recovery.md#two-clusters";
 
-        Assert.Equal(
-            new FoundingStep.Retire(
-                "two clusters are named c: that of this node (members n1, n2, n3), and that of n1 (members n1); "
-                + "keep the data folder of n3, and see docs/guides/recovery.md#two-clusters"),
-            Rule("n3").Decide(own, Answers(leader)));
+        Assert.Equal(new FoundingStep.Wait(Reason), Rule("n3").Decide(own, Answers(leader)));
+        Assert.Equal(new FoundingStep.Retire(Reason), Rule("n3").Decide(own, Answers(leader with { MembershipIndex = 40 })));
     }
 
     private static FoundingRule Rule(string self) => new(Cluster, new NodeId(self, DiskOf(self)));
