@@ -192,24 +192,20 @@ public sealed partial class WiberClient
             job.Status == JobStatus.Dead && job.Offset >= ends?.GetValueOrDefault((job.Topic, job.Partition), long.MaxValue);
     }
 
-    /// <summary>Gets a page for a view that refreshes. The filter's ID can be any name that a front end shows.</summary>
+    /// <summary>Gets a page for a view that refreshes. The filter's ID and run can be any name that a front end shows.</summary>
     internal async Task<JobPage> PollJobsAsync(string queue, JobFilter filter, string? after, int limit, CancellationToken cancellationToken)
     {
+        if (filter.Run is { } run)
+        {
+            filter = filter with { Run = await RunLookup.ResolveAsync(this, run, cancellationToken).ConfigureAwait(false) };
+        }
+
         JobPage page = await FindJobsAsync(queue, filter, after, limit, cancellationToken).ConfigureAwait(false);
         if (filter.Id is { } name && name.AsSpan().ContainsAny('@', '/', JobNames.Ellipsis)
-            && (page is { Jobs.Count: 0, Next: null } || JobNames.ParseHandle(name) is not null))
+            && (page is { Jobs.Count: 0, Next: null } || JobNames.ParseHandle(name) is not null)
+            && await new JobLookup(this, queue).TryReadAsync(name, cancellationToken).ConfigureAwait(false) is { } job)
         {
-            try
-            {
-                if (await new JobLookup(this, queue).TryReadAsync(name, cancellationToken).ConfigureAwait(false) is { } job)
-                {
-                    page = new JobPage { Jobs = (filter.State ?? job.State) == job.State ? [job] : [] };
-                }
-            }
-            catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownJob)
-            {
-                return page;
-            }
+            page = new JobPage { Jobs = (filter.State ?? job.State) == job.State ? [job] : [] };
         }
 
         await FindProgressAsync(page.Jobs, cancellationToken).ConfigureAwait(false);

@@ -4,6 +4,8 @@ using System.Management.Automation;
 using System.Text;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
+using Wiber.PowerShell.Groups;
+using Wiber.PowerShell.Jobs;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell;
@@ -63,17 +65,26 @@ public static class Shown
     /// <summary>A node's health verdict, highlighted unless it is ok.</summary>
     public static string Health(string? verdict) => verdict is null or "ok" ? verdict ?? "" : Paint(verdict, "Warning");
 
-    /// <summary>The name of a job, shortened to a form that the job cmdlets accept.</summary>
-    public static string Job(string? name, int width) => JobNames.Shorten(name ?? "", width);
+    /// <summary>The name of a job, a run or a queue, shortened so that it differs from those that were listed with its row.</summary>
+    public static string Name(string? name, int width, object? row = null) => JobNames.Shorten(name ?? "", width, Argument.Base(row) switch
+    {
+        WiberJob job => job.ListedNames,
+        WiberConsumerGroup queue => queue.ListedNames,
+        _ => null,
+    });
 
     /// <summary>
-    /// One or several occurrences of a schedule, one on each line, in the schedule's time zone if this machine knows it.
+    /// One or several occurrences of a schedule, one on each line, in the schedule's time zone if this machine knows it, or else with
+    /// their own offsets.
     /// </summary>
-    public static string Occurrences(object[]? times, string? zone) => string.Join('\n', (times ?? []).Select(each =>
+    public static string Occurrences(object[]? times, string? zone) => Occurrences(times, zone, "yyyy-MM-dd HH:mm:sszzz");
+
+    /// <inheritdoc cref="Occurrences(object[], string)"/>
+    public static string Occurrences(object[]? times, string? zone, string format) => string.Join('\n', (times ?? []).Select(each =>
         !InstantTransformationAttribute.TryRead(Argument.Unwrap(each), default, out DateTimeOffset time) ? ""
         : (TimeZoneInfo.TryFindSystemTimeZoneById(zone ?? "", out TimeZoneInfo? found)
             ? TimeZoneInfo.ConvertTime(time, found) : time)
-            .ToString("yyyy-MM-dd HH:mm:sszzz", CultureInfo.InvariantCulture)));
+            .ToString(format, CultureInfo.InvariantCulture)));
 
     /// <summary>An exact duration with its unit, such as 7d.</summary>
     public static string Duration(TimeSpan value) => Quantity.Time((long)value.TotalMilliseconds);

@@ -32,7 +32,7 @@ internal sealed class ClockCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 cluster.Name,
                 $"cluster time is {Distance(errorUs, "ahead of", "behind")} most wall clocks{(aheadMs == 0 ? ", and so are new timestamps" : "")}",
                 "Schedules and delayed messages do not follow cluster time, but retention and reads by time do. "
-                    + $"If those clocks are correct, stop all nodes and run {advice.StartCluster} to reset cluster time to them.");
+                    + $"If those clocks are correct, stop all nodes, and start them to reset cluster time to them: {advice.StartCluster}");
         }
 
         // If cluster time is wrong, the outliers are the clocks that differ from the majority, even those that match cluster time.

@@ -100,10 +100,14 @@ public interface IClusterAdvice
 
     internal string ListJobs(string queue) => $"wiber jobs {ShellQuote.Sh(queue)}";
 
-    internal (string List, string Retry, string Cancel) HandleDeadJobs(string queue) => (
+    /// <summary>Returns the whole remedy, because a front end with keys or buttons needs other sentences.</summary>
+    internal string HandleDeadJobs(string queue) => DescribeDeadJobCommands(
         $"{ListJobs(queue)} --state dead",
         $"wiber jobs retry {ShellQuote.Sh(queue)} --state dead",
         $"wiber jobs cancel {ShellQuote.Sh(queue)} --state dead");
+
+    internal static string DescribeDeadJobCommands(string list, string retry, string cancel) =>
+        $"See `{list}`. Fix the cause and run `{retry}`, or give up with `{cancel}`.";
 
     internal string DescribeGroup(string group) => $"wiber groups describe {ShellQuote.Sh(group)}";
 

@@ -39,11 +39,8 @@ internal static class WorkFindings
 
     private static ClusterFinding? Describe(WorkProblem problem, IClusterAdvice advice) => problem.Kind switch
     {
-        WorkProblem.DeadJobs when advice.HandleDeadJobs(problem.Name) is var (list, retry, cancel) => Warn(
-            DeadJobsCheck,
-            problem,
-            CountDead(problem) + NameJobs(problem),
-            $"See `{list}`. Fix the cause and run `{retry}`, or give up with `{cancel}`."),
+        WorkProblem.DeadJobs =>
+            Warn(DeadJobsCheck, problem, CountDead(problem) + NameJobs(problem), advice.HandleDeadJobs(problem.Name)),
         WorkProblem.UnclearLetters => Warn(
             "Dead letters",
             problem,
@@ -55,7 +52,7 @@ internal static class WorkFindings
             "Queue",
             problem,
             (problem.Count == 1 ? "1 job keeps failing" : $"{problem.Count} jobs keep failing") + NameJobs(problem),
-            $"See `{advice.ListJobs(problem.Name)}`. Fix the cause, or cancel the jobs that cannot succeed."),
+            $"List the jobs with `{advice.ListJobs(problem.Name)}`. Fix the cause, or cancel the jobs that cannot succeed."),
         WorkProblem.FailingWorker => Warn(
             WorkerCheck,
             problem,

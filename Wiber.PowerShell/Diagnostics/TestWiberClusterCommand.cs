@@ -89,10 +89,10 @@ internal sealed class ModuleAdvice : IClusterAdvice
 
     string IClusterAdvice.ListJobs(string queue) => $"Get-WiberJob {ShellQuote.PowerShell(queue)}";
 
-    (string List, string Retry, string Cancel) IClusterAdvice.HandleDeadJobs(string queue)
+    string IClusterAdvice.HandleDeadJobs(string queue)
     {
         string list = $"Get-WiberJob {ShellQuote.PowerShell(queue)} -State Dead";
-        return (list, $"{list} | Restart-WiberJob", $"{list} | Stop-WiberJob");
+        return IClusterAdvice.DescribeDeadJobCommands(list, $"{list} | Restart-WiberJob", $"{list} | Stop-WiberJob");
     }
 
     string IClusterAdvice.DescribeGroup(string group) => $"(Get-WiberConsumerGroup {ShellQuote.PowerShell(group)}).Partitions";

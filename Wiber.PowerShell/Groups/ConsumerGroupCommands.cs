@@ -60,13 +60,14 @@ public sealed class GetWiberConsumerGroupCommand : ClusterCommand
             ? Await(connection.Client.GetGroupsAsync).Where(each => !omitsGroups || each.Kind == "queue")
                 .Select(each => each.Group).Where(pattern.IsMatch)
             : [];
-        foreach (string name in listed.Concat(pattern.Plain).Distinct().Order(StringComparer.Ordinal))
+        string[] names = [.. listed.Concat(pattern.Plain).Distinct().Order(StringComparer.Ordinal)];
+        foreach (string name in names)
         {
-            Guard(name, () => Show(connection, name, pattern.Plain.Contains(name)));
+            Guard(name, () => Show(connection, name, pattern.Plain.Contains(name), names));
         }
     }
 
-    private void Show(ClusterConnection connection, string name, bool isAskedFor)
+    private void Show(ClusterConnection connection, string name, bool isAskedFor, string[] names)
     {
         GroupDescription group;
         try
@@ -88,6 +89,7 @@ public sealed class GetWiberConsumerGroupCommand : ClusterCommand
         Message? oldest = Await(token => connection.Client.FindOldestUnfinishedAsync(group, token));
         WriteObject(new WiberConsumerGroup(group, config)
         {
+            ListedNames = names,
             OldestUnfinished = oldest is null ? null : new WiberMessage(oldest, PayloadReader.Read(oldest, asJson: false), config),
         }.ToOutput(this));
     }

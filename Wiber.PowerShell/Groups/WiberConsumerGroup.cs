@@ -21,6 +21,9 @@ public sealed class WiberConsumerGroup
     /// <summary>Its name.</summary>
     public string Group => _group.Group;
 
+    /// <summary>The names that were listed with it, from which a shortened name must differ.</summary>
+    internal string[]? ListedNames { get; init; }
+
     /// <summary>Empty, Rebalancing or Stable.</summary>
     public GroupState State => Enum.TryParse(_group.State, ignoreCase: true, out GroupState state) ? state : GroupState.Unknown;
 

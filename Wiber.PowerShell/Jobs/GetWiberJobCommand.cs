@@ -35,6 +35,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
 
     private readonly RecreatedTopicCheck _check = new();
     private long _count;
+    private string[]? _names;
 
     /// <summary>Specifies the queue names. Wildcards are permitted. Default: all queues.</summary>
     [Parameter(Position = 0, ValueFromPipeline = true, ValueFromPipelineByPropertyName = true)]
@@ -79,7 +80,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
     public object? Before { get; set; }
 
     /// <summary>
-    /// Selects the jobs of a run: a schedule's name for its latest run, an ID from its RecentRuns, or a parent as QUEUE/ID.
+    /// Selects the jobs of a run: a schedule's name for its latest run, an ID from its RecentRuns, or a parent job.
     /// Without -Queue, the failures come first.
     /// </summary>
     [Parameter(ParameterSetName = ByFilter)]
@@ -133,6 +134,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
     internal override void ProcessInput()
     {
         ClusterConnection connection = ConnectToLeader();
+        Run = Run is null ? null : JobSearch.ResolveRun(this, Run);
         WriteMatches(connection);
         if (_count == 0 && Run is not null
             && Await(new RunJobs(connection.Client, ToFilter(null)).FindMissingAsync) is { } missing)
@@ -193,14 +195,14 @@ public sealed class GetWiberJobCommand : ClusterCommand
     private void Write(ClusterConnection connection, QueueJob job)
     {
         _count++;
-        WriteObject(new WiberJob(job, connection.ConfigOrAddresses));
+        WriteObject(new WiberJob(job, connection.ConfigOrAddresses) { ListedNames = _names });
     }
 
     private void WriteRun(ClusterConnection connection, WiberJobState? state)
     {
         var jobs = new RunJobs(connection.Client, ToFilter(state));
         long max = First - _count ?? long.MaxValue;
-        foreach (QueueJob job in max == 0 ? [] : JobList.Read(this, $"run {Run}", token => jobs.ListAsync(max, token)))
+        foreach (QueueJob job in max == 0 ? [] : JobList.Read(this, $"run {Run}", token => jobs.ListAsync(max, token), names => _names = names))
         {
             Write(connection, job);
         }
@@ -259,7 +261,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
         _count != First && (Key ?? job.Key) == job.Key && State?.Contains(WiberJob.StateOf(job)) != false;
 
     private IEnumerable<QueueJob> List(string queue, WiberJobState? state) =>
-        JobList.Read(this, queue, ToFilter(state), First - _count ?? long.MaxValue);
+        JobList.Read(this, queue, ToFilter(state), First - _count ?? long.MaxValue, names => _names = names);
 
     private JobFilter ToFilter(WiberJobState? state) => new()
     {

@@ -40,8 +40,6 @@ public sealed class StopWiberJobCommand : RunCommand
 
     internal override string Operation => "Cancel";
 
-    internal override Func<QueueJob, bool> CanChange => job => job.CanCancel;
-
     internal override bool ReturnsJobs => PassThru;
 
     internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(
@@ -76,8 +74,6 @@ public sealed class RestartWiberJobCommand : RunCommand
     public SwitchParameter PassThru { get; set; }
 
     internal override string Operation => "Retry";
-
-    internal override Func<QueueJob, bool> CanChange => job => job.CanRetry;
 
     internal override bool ReturnsJobs => PassThru;
 
@@ -218,7 +214,7 @@ public sealed class WaitWiberJobCommand : RunCommand
         if (ended is not null)
         {
             RequireMatch(connection, id, ended.Count);
-            WriteObject(ended.Select(job => new WiberJob(job, connection.ConfigOrAddresses)), enumerateCollection: true);
+            WriteObject(WiberJob.List(ended, connection.ConfigOrAddresses), enumerateCollection: true);
         }
     }
 
@@ -300,9 +296,6 @@ public abstract class JobCommand : ClusterCommand
 
     /// <summary>The action to confirm, or null if the cmdlet changes nothing.</summary>
     internal virtual string? Operation => null;
-
-    /// <summary>Whether <see cref="Operation"/> can change a job.</summary>
-    internal virtual Func<QueueJob, bool>? CanChange => null;
 
     internal virtual bool ReturnsJobs => true;
 
@@ -415,9 +408,8 @@ public abstract class JobCommand : ClusterCommand
 
     private protected void WriteResults(ClusterConnection connection, JobControl control, IReadOnlyList<QueueJob> states)
     {
-        foreach (QueueJob state in states)
+        foreach ((QueueJob state, WiberJob job) in states.Zip(WiberJob.List(states, connection.ConfigOrAddresses)))
         {
-            var job = new WiberJob(state, connection.ConfigOrAddresses);
             if (ParameterSetName == nameof(RunCommand.Run) && state.Status == JobStatus.Done && control.Errors.ContainsKey(state))
             {
                 // The job has succeeded since it was listed.

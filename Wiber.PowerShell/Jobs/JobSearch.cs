@@ -25,7 +25,7 @@ internal static class JobSearch
     public static QueueJob FindInAnyQueue(ClusterCommand cmdlet, string name)
     {
         WiberClient client = cmdlet.Connect().Client;
-        return cmdlet.Await(token => JobLookup.FindInAnyQueueAsync(client, name, (cmdlet as JobCommand)?.CanChange, token))
+        return cmdlet.Await(token => JobLookup.FindInAnyQueueAsync(client, name, token))
             ?? throw new CommandException(JobCommand.NoMatch, $"no queue has a job \"{name}\"", name);
     }
 
@@ -33,8 +33,16 @@ internal static class JobSearch
     /// <exception cref="WiberApiException">The name matches several jobs, or a request failed.</exception>
     public static QueueJob? Find(ClusterCommand cmdlet, string queue, string name)
     {
-        var lookup = new JobLookup(cmdlet.Connect().Client, queue, (cmdlet as JobCommand)?.CanChange);
+        var lookup = new JobLookup(cmdlet.Connect().Client, queue);
         return cmdlet.Await(token => lookup.TryReadAsync(name, token));
+    }
+
+    /// <summary>Returns the name of a run in the form that a node takes.</summary>
+    /// <exception cref="WiberApiException">The name selects no run or several, or a request failed.</exception>
+    public static string ResolveRun(ClusterCommand cmdlet, string name)
+    {
+        WiberClient client = cmdlet.ConnectToLeader().Client;
+        return cmdlet.Await(token => RunLookup.ResolveAsync(client, name, token));
     }
 
     /// <summary>Like <see cref="Find"/>, for a name that is not the ID of a job.</summary>

@@ -11,7 +11,7 @@ namespace Wiber.PowerShell.Jobs;
 public abstract class RunCommand : JobCommand
 {
     /// <summary>
-    /// Selects a run: a schedule's name for its latest run, an ID from its RecentRuns, or a parent as QUEUE/ID.
+    /// Selects a run: a schedule's name for its latest run, an ID from its RecentRuns, or a parent job.
     /// </summary>
     [Parameter(Mandatory = true, ParameterSetName = nameof(Run))]
     [ArgumentCompleter(typeof(NoCompleter))]
@@ -39,7 +39,8 @@ public abstract class RunCommand : JobCommand
         }
         else
         {
-            ProcessRun(Piped?.Message is { } piped ? throw piped.Reject("-Run would search all queues") : ConnectToLeader());
+            Run = Piped?.Message is { } piped ? throw piped.Reject("-Run would search all queues") : JobSearch.ResolveRun(this, Run);
+            ProcessRun(ConnectToLeader());
         }
     }
 

@@ -335,14 +335,16 @@ public sealed class StartWiberJobCommand : ClusterCommand
             }
         }
 
-        foreach (QueueJob job in Read(client, started))
+        QueueJob[] jobs = [.. Read(client, started)];
+        string[] names = [.. jobs.Select(JobNames.Of)];
+        foreach (QueueJob job in jobs)
         {
             if (WiberJob.StateOf(job) == WiberJobState.Unknown)
             {
                 WarnOnce(nameof(WiberJobState.Unknown), "An ID belongs to a message that the queue will not run. Start the job with a new ID.");
             }
 
-            WriteObject(new WiberJob(job, lane.Cluster) { IsNewChild = _parent is not null });
+            WriteObject(new WiberJob(job, lane.Cluster) { IsNewChild = _parent is not null, ListedNames = names });
         }
 
         _lastWrite = Stopwatch.GetTimestamp();

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Text;
@@ -20,6 +21,9 @@ public sealed class WiberJob
     /// The name that all front ends show and accept: the ID that the producer assigned, or else a handle such as videos@41.
     /// </summary>
     public string Job => JobNames.Of(_job);
+
+    /// <summary>The names of the jobs on its page. A view formats one row at a time, so it cannot compare the rows itself.</summary>
+    internal string[]? ListedNames { get; init; }
 
     /// <summary>The state of the job.</summary>
     public WiberJobState State => StateOf(_job);
@@ -122,6 +126,13 @@ public sealed class WiberJob
 
     /// <summary>Returns the position, such as videos[0]@41.</summary>
     public override string ToString() => JobControl.PositionOf(_job);
+
+    /// <summary>Creates the rows of a table. Comparing the names in pages keeps the cost of a row bounded.</summary>
+    internal static IEnumerable<WiberJob> List(IEnumerable<QueueJob> jobs, string config) =>
+        from page in jobs.Chunk(WiberClient.JobsPerRequest)
+        let names = page.Select(JobNames.Of).ToArray()
+        from job in page
+        select new WiberJob(job, config) { ListedNames = names };
 
     internal static WiberJobState StateOf(QueueJob job) =>
         Enum.TryParse(job.State, ignoreCase: true, out WiberJobState state) ? state : WiberJobState.Unknown;

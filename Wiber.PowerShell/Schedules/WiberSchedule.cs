@@ -1,3 +1,4 @@
+using System.Management.Automation;
 using Wiber.Client.Api;
 using Wiber.PowerShell.Jobs;
 
@@ -45,10 +46,10 @@ public sealed class WiberSchedule
 
     /// <summary>The state of the last run, including the children of its job, or null if no queue runs it.</summary>
     public WiberJobState? LastOutcome =>
-        RecentRuns is [var last, ..] && Enum.TryParse(last.State, ignoreCase: true, out WiberJobState state) ? state : null;
+        _schedule.RecentRuns is [var last, ..] && Enum.TryParse(last.State, ignoreCase: true, out WiberJobState state) ? state : null;
 
     /// <summary>The last ten runs with their states and counts, newest first. Get-WiberJob -Run takes their IDs.</summary>
-    public IReadOnlyList<ScheduleRun> RecentRuns => _schedule.RecentRuns;
+    public IReadOnlyList<ScheduleRun> RecentRuns => [.. _schedule.RecentRuns.Select(AddTimeZone)];
 
     /// <summary>The token that created the schedule, or null.</summary>
     public string? Owner => _schedule.Owner;
@@ -64,4 +65,12 @@ public sealed class WiberSchedule
 
     /// <summary>Returns the name.</summary>
     public override string ToString() => Name;
+
+    /// <summary>A view sees only the run, so the run carries the time zone in which the view shows it.</summary>
+    private ScheduleRun AddTimeZone(ScheduleRun run)
+    {
+        bool isKnown = TimeZoneInfo.TryFindSystemTimeZoneById(TimeZone, out _);
+        PSObject.AsPSObject(run).Properties.Add(new PSNoteProperty(nameof(TimeZone), isKnown ? TimeZone : "UTC"));
+        return run;
+    }
 }

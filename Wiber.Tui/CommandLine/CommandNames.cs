@@ -26,17 +26,20 @@ internal static class CommandNames
         ("monitor", "top|tui"),
         ("status", "ps|nodes|leader|info|cluster, cluster|node status|info|list"),
         ("up", "cluster start|up"),
-        ("down", "shutdown, cluster stop|down"),
+        ("down", "shutdown|stop-all, cluster stop|down"),
+        ("kill NODE", "failover"),
         ("init", "cluster init|create"),
         ("--version", "version"),
         ("queue list", "queues|ls|list, queue ls, jobs queues"),
+        ("queue show QUEUE", "workers"),
         ("queue create", "declare, queue new|declare, create|new queue"),
         ("queue show", "queue status|describe|info|stats|get|workers"),
         ("queue set", "queue update|alter|edit|limit"),
         ("queue pause", "pause, queue stop|suspend"),
+        ("queue delete", "queue rm|drop"),
         ("queue resume", "resume"),
         ("queue start", "enqueue|submit, jobs start|add|create|new|submit|run|send|enqueue, queue add|send|push|submit|enqueue"),
-        ("queue run", "work, worker run|start, queue work|worker|consume"),
+        ("queue run", "work|handler|handlers, worker run|start, queue work|worker|consume"),
         ("jobs", "queue jobs"),
         ("jobs QUEUE --state dead", "failed, jobs dead|failed, queue dead|failed"),
         ("jobs show", "jobs describe|get|status|info|logs|log|output|result"),
@@ -46,7 +49,8 @@ internal static class CommandNames
         ("jobs wait", "wait, queue wait"),
         ("schedule create", "schedule add|new"),
         ("schedule create --force", "schedule set|update|edit|alter"),
-        ("schedule history", "schedule show|describe|runs"),
+        ("schedule remove", "schedule rm"),
+        ("schedule history", "runs, schedule show|describe|runs"),
         ("topics create", "create|new topic"),
         ("topics describe", "topics show|info|get"),
         ("groups describe", "groups show|info|get"),
@@ -109,9 +113,10 @@ internal static class CommandNames
         if ((pair ?? (isRoot ? FindMeaning(words[0]) : null)) is { } meant)
         {
             string guess = string.Join(' ', words.Take(isRoot && pair is not null ? 2 : 1));
+            string command = string.Join(' ', meant.Split(' ').TakeWhile(word => char.IsLower(word[0])));
+            string? option = parsed.Tokens.Select(token => OptionNames.FindMeaning(command, token.Value)).FirstOrDefault(each => each is not null);
             return (
-                $"unknown command \"{guess}\"; did you mean wiber {meant}?",
-                string.Join(' ', meant.Split(' ').TakeWhile(word => char.IsLower(word[0])).Prepend("wiber")));
+                $"unknown command \"{guess}\"; did you mean wiber {(option is null ? meant : $"{command} QUEUE {option}")}?", $"wiber {command}");
         }
 
         string hint = parent.Name == "jobs" && words.Length == 2

@@ -48,13 +48,14 @@ internal static class WiberCommandLine
             parsed = root.Parse(shortened, Configuration);
         }
 
+        string? correction = OptionNames.Correct(parsed, string.Join(' ', Path(parsed.CommandResult).Skip(1)));
         string[] errors = [.. EmptyValues.Find(parsed.CommandResult)];
         if (errors.Length + parsed.Errors.Count > 0 && parsed.Action is not (HelpWithNotes or PrintVersion))
         {
             // After an unknown command every argument is an error too, so only the command is reported.
             (string Error, string? Command)? unknown = CommandNames.Correct(parsed);
             foreach (string message in
-                errors.Length > 0 ? errors : unknown is { Error: var error } ? [error] : parsed.Errors.Select(Describe).Distinct())
+                errors.Length > 0 ? errors : (unknown?.Error ?? correction) is { } error ? [error] : parsed.Errors.Select(Describe).Distinct())
             {
                 streams.Error.WriteLine($"wiber: {message}");
             }
@@ -63,7 +64,13 @@ internal static class WiberCommandLine
             return ExitCode.Usage;
         }
 
-        return await InvokeAsync(parsed, streams, cancellationToken);
+        int exitCode = await InvokeAsync(parsed, streams, cancellationToken);
+        if (exitCode != ExitCode.Done && correction is not null)
+        {
+            streams.Error.WriteLine($"wiber: {correction}");
+        }
+
+        return exitCode;
     }
 
     private static bool HasTerminal(CommandStreams streams) => streams is { IsInputTerminal: true, IsOutputTerminal: true };

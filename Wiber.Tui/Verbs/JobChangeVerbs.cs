@@ -121,7 +121,7 @@ internal static class JobChangeVerbs
                 throw missing;
             }
 
-            context.Error.WriteLine($"wiber: {selection.Describe(context.Arguments, queue)} has no matching job");
+            context.Error.WriteLine(await selection.DescribeNoMatchAsync(client, context, queue));
         }
         else if (printer.IsTruncated)
         {

@@ -25,7 +25,7 @@ internal sealed class JobSelection
     private readonly Option<string?> _run = new("--run")
     {
         Description = "Select the jobs of a run: a schedule's name for its latest run, an ID from wiber schedule history, "
-            + "or a parent as QUEUE/ID.",
+            + "or a parent job.",
         HelpName = "RUN",
     };
 
@@ -47,10 +47,9 @@ internal sealed class JobSelection
         Arity = ArgumentArity.ZeroOrMore,
     };
 
-    public JobSelection(Verb verb) => Array.ForEach(Filters, verb.Options.Add);
+    private string? _runId;
 
-    /// <summary>Whether the command can change a job, or null if it changes none.</summary>
-    public Func<QueueJob, bool>? CanChange { get; init; }
+    public JobSelection(Verb verb) => Array.ForEach(Filters, verb.Options.Add);
 
     private Option[] Filters => [_state, _key, _id, _run, _since, _until];
 
@@ -99,25 +98,25 @@ internal sealed class JobSelection
         }
 
         return !queues.Contains(word)
-            && await JobLookup.FindInAnyQueueAsync(client, word, CanChange, context.CancellationToken) is { Queue: var queue }
+            && await JobLookup.FindInAnyQueueAsync(client, word, context.CancellationToken) is { Queue: var queue }
             ? queue
             : throw new CommandException(
                 ExitCode.Usage, queues.Contains(word) ? SpecifyJobs : $"\"{word}\" is neither a queue nor a job; `wiber queue list` lists the queues");
     }
+
+    /// <summary>Replaces the run's name in the filter with one that a node takes.</summary>
+    public async Task ResolveRunAsync(WiberClient client, CommandContext context) => _runId =
+        context.Arguments.GetValue(_run) is { } name ? await RunLookup.ResolveAsync(client, name, context.CancellationToken) : null;
 
     public JobFilter ReadFilter(ParseResult arguments) => new()
     {
         State = arguments.GetValue(_state),
         Key = arguments.GetValue(_key),
         Id = arguments.GetValue(_id),
-        Run = arguments.GetValue(_run),
+        Run = _runId ?? arguments.GetValue(_run),
         Since = arguments.GetValue(_since),
         Until = arguments.GetValue(_until),
     };
-
-    /// <summary>Returns the queue or the run, as the subject of a message.</summary>
-    public string Describe(ParseResult arguments, string? queue) =>
-        queue is null ? $"run {arguments.GetValue(_run)}" : $"queue {queue}";
 
     /// <summary>Reads the named jobs, or else those that match the filters. No page is empty.</summary>
     /// <exception cref="CommandException">No job has the specified ID.</exception>
@@ -125,7 +124,7 @@ internal sealed class JobSelection
     {
         if (queue is not null && ReadNames(context.Arguments, queue) is [_, ..] names)
         {
-            JobRange[] jobs = await new JobLookup(client, queue, CanChange).FindAsync(names, context.CancellationToken);
+            JobRange[] jobs = await new JobLookup(client, queue).FindAsync(names, context.CancellationToken);
             yield return await client.SendJobsAsync(queue, "status", jobs, context.CancellationToken);
             yield break;
         }
@@ -164,6 +163,12 @@ internal sealed class JobSelection
             ? await new RunJobs(client, filter).FindMissingAsync(context.CancellationToken)
             : null;
 
+    /// <summary>Describes a selection without jobs.</summary>
+    public async Task<string> DescribeNoMatchAsync(WiberClient client, CommandContext context, string? queue) =>
+        await FindMissingRunAsync(client, context) is { } missing
+            ? $"warning: {missing.Detail}"
+            : $"wiber: {Describe(context.Arguments, queue)} has no matching job";
+
     public bool IsEmpty(ParseResult arguments, string queue) => ReadNames(arguments, queue) is [] && ReadFilter(arguments) == default;
 
     /// <summary>Whether the command names single jobs.</summary>
@@ -172,6 +177,10 @@ internal sealed class JobSelection
     /// <summary>If <see cref="FindQueueAsync"/> has returned another queue than the first argument, that argument is the job.</summary>
     private string[] ReadNames(ParseResult arguments, string? queue) =>
         arguments.GetValue(_queue) is { } word && word != queue ? [word] : arguments.GetValue(_names) ?? [];
+
+    /// <summary>Returns the queue or the run, as the subject of a message.</summary>
+    private string Describe(ParseResult arguments, string? queue) =>
+        queue is null ? $"run {arguments.GetValue(_run)}" : $"queue {queue}";
 
     private void RequireMatch(ParseResult arguments, string? queue, bool hasMatch)
     {

@@ -51,12 +51,13 @@ internal static class JobsVerb
         {
             string? name = context.Arguments.GetValue(queue);
             using WiberClient client = await context.ConnectToLeaderAsync();
+            await selection.ResolveRunAsync(client, context);
             return await QueueHint.AddAsync(
                 context, client, name, () => ListAsync(context, client, selection, name, context.Arguments.GetValue(max)));
         });
         AddShow(runner, verb);
-        Add(runner, verb, JobChangeVerbs.CreateCancel(), needsSelection: true, JobChangeVerbs.CancelAsync, job => job.CanCancel);
-        Add(runner, verb, JobChangeVerbs.CreateRetry(), needsSelection: true, JobChangeVerbs.RetryAsync, job => job.CanRetry);
+        Add(runner, verb, JobChangeVerbs.CreateCancel(), needsSelection: true, JobChangeVerbs.CancelAsync);
+        Add(runner, verb, JobChangeVerbs.CreateRetry(), needsSelection: true, JobChangeVerbs.RetryAsync);
         AddWait(runner, verb);
         return verb;
     }
@@ -173,7 +174,7 @@ internal static class JobsVerb
 
             if (!hasMatch)
             {
-                context.Error.WriteLine($"wiber: {selection.Describe(context.Arguments, queue)} has no matching job");
+                context.Error.WriteLine(await selection.DescribeNoMatchAsync(client, context, queue));
             }
 
             return isComplete && (hasMatch || !context.Arguments.GetValue(onlyOutput)) ? ExitCode.Done : ExitCode.Failed;
@@ -247,10 +248,9 @@ internal static class JobsVerb
         });
     }
 
-    private static void Add(
-        CommandRunner runner, Verb parent, Verb verb, bool needsSelection, SelectionAction run, Func<QueueJob, bool>? canChange = null)
+    private static void Add(CommandRunner runner, Verb parent, Verb verb, bool needsSelection, SelectionAction run)
     {
-        var selection = new JobSelection(verb) { CanChange = canChange };
+        var selection = new JobSelection(verb);
         selection.AddArguments(verb);
         verb.Validators.Add(result =>
         {
@@ -264,6 +264,7 @@ internal static class JobsVerb
         runner.Bind(verb, async context =>
         {
             using WiberClient client = await context.ConnectToLeaderAsync();
+            await selection.ResolveRunAsync(client, context);
             string? name = await selection.FindQueueAsync(client, context, needsSelection);
             return await QueueHint.AddAsync(context, client, name, () => run(context, client, name, selection));
         });

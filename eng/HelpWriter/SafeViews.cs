@@ -13,9 +13,6 @@ internal static partial class SafeViews
     /// <summary>PowerShell shows an object without a view as a table if it has at most this many properties.</summary>
     private const int TableColumnsMax = 4;
 
-    /// <summary>A column of this width holds any count or offset that occurs in practice.</summary>
-    private const int WholeNumberWidth = 10;
-
     /// <summary>Scripts that emit colors. They escape their own text.</summary>
     private static readonly string[] Painters = ["Shown]::State(", "Shown]::Node(", "Shown]::Health(", "$PSStyle"];
 
@@ -82,8 +79,7 @@ internal static partial class SafeViews
         XElement? header = item.Name == "TableColumnItem"
             ? view.Descendants("TableColumnHeader").ElementAt(item.ElementsBeforeSelf().Count())
             : null;
-        int? width = (int?)header?.Element("Width");
-        int? wrapWidth = view.Descendants("Wrap").Any() ? width : null;
+        int? wrapWidth = view.Descendants("Wrap").Any() ? (int?)header?.Element("Width") : null;
         if (item.Element("ScriptBlock") is { } script)
         {
             bool paints = Painters.Any(painter => script.Value.Contains(painter, StringComparison.Ordinal));
@@ -93,28 +89,18 @@ internal static partial class SafeViews
         }
         else if (item.Element("PropertyName") is { } property)
         {
-            string value = $"$_.{property.Value}";
-            Type? kind = type.GetProperty(property.Value)?.PropertyType;
-            string? replacement = kind?.IsValueType != true ? Escaped(value, wrapWidth)
-                : (Nullable.GetUnderlyingType(kind) ?? kind) == typeof(long) && width < WholeNumberWidth
-                    ? Abbreviated(value, width.Value)
-                : null;
-            if (replacement is null)
+            if (type.GetProperty(property.Value)?.PropertyType.IsValueType == true)
             {
                 return;
             }
 
-            property.ReplaceWith(new XElement("ScriptBlock", replacement));
+            property.ReplaceWith(new XElement("ScriptBlock", Escaped($"$_.{property.Value}", wrapWidth)));
             if (item.Name != "WideItem" && (header ?? item).Element("Label") is null)
             {
                 (header ?? item).AddFirst(new XElement("Label", property.Value));
             }
         }
     }
-
-    /// <summary>PowerShell would drop the leading digits of a number that exceeds its column.</summary>
-    private static string Abbreviated(string number, int width) =>
-        $"{number} -lt 1e{width} ? {number} : ({number} -lt 9e{width + 1} ? '{{0:0,}}K' : '{{0:0,,}}M') -f {number}";
 
     /// <summary>The comma keeps a collection whole.</summary>
     private static string Escaped(string value, int? wrapWidth)

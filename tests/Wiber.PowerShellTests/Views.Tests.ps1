@@ -45,6 +45,12 @@ Describe 'The default tables' {
         $formats.SelectNodes('//View[TableControl]//TypeName').InnerText | Where-Object { $_ -notin $shown } | Should -BeNullOrEmpty
     }
 
+    It 'show whole numbers, and postponed jobs' {
+        $shown = 'good', 'bad' | ForEach-Object { (& "$PSScriptRoot/Views/Get-Night.ps1" $_).Values } | ForEach-Object { $_ | Out-String -Width 80 }
+        "$shown" | Should -Not -MatchExactly '\d[KM]\b| …\d+\s'
+        "$shown" | Should -Match '\(1 postponed\)'
+    }
+
     It 'continue a word that exceeds its column on the next line' {
         [Wiber.PowerShell.Shown]::Wrap('see /var/lib/wiber/n1/log now', 12) -split "`n" | Should -Be see, /var/lib/wib, er/n1/log, now
     }
@@ -166,11 +172,32 @@ Describe 'A queue' {
             (Stop-WiberJob twins -Id twins@0 -PassThru).Job | Should -Be twins@1
         }
 
-        It 'takes a shortened name for the job that it can change' {
+        It 'selects no job by a shortened name of two nights, and shows names that select one' {
             $null = New-WiberQueue nights
-            $null = 'n@1/x', 'n@2/x' | Start-WiberJob nights -Id { $_ }
-            Stop-WiberJob nights n@1/x
-            (Stop-WiberJob nights …/x -PassThru).Id | Should -Be n@2/x
+            $ids = 'nightly@2026-01-03T01:00:00Z/x', 'nightly@2026-01-04T01:00:00Z/x' +
+                (17, 18 | ForEach-Object { "statement-customer-000$_-with-all-attachments.pdf" })
+            $null = $ids | Start-WiberJob nights -Id { $_ }
+            Stop-WiberJob nights $ids[0]
+            foreach ($command in 'Get-WiberJob', 'Stop-WiberJob', 'Restart-WiberJob', 'Receive-WiberJob') {
+                { & $command nights …/x -ErrorAction Stop } | Should -Throw '*matches several jobs*'
+            }
+
+            $shown = (ConvertTo-Screen (Get-WiberJob nights -After 1h | Out-String -Width 80)) -match '^\S*…' -replace ' .*'
+            $shown | ForEach-Object { (Get-WiberJob nights $_).Id } | Sort-Object | Should -Be $ids
+        }
+
+        It 'takes a run by the name that a table shows, in the time zone of its schedule' {
+            $null = New-WiberQueue zoned
+            $schedule = New-WiberSchedule customer-statements '0 2 29 2 *' -Queue zoned -TimeZone Asia/Kathmandu
+            $null = Start-WiberSchedule $schedule.Name
+            $run = (Get-WiberSchedule $schedule.Name).RecentRuns
+            $screen = ConvertTo-Screen ($run | Out-String -Width 80)
+            $screen[0] | Should -BeLike '*Asia/Kathmandu'
+            $screen[-1] | Should -BeLike "$($run.Time.ToOffset('5:45').ToString('MM-dd HH\:mm')) *…*"
+            $name = $screen[-1] -replace '.* '
+            (Get-WiberJob -Run $name).Id | Should -Be $run.Id
+            (Stop-WiberJob -Run $name -PassThru).Id | Should -Be $run.Id
+            { Get-WiberJob -Run zoned@9 -ErrorAction Stop } | Should -Throw '*does not exist*'
         }
 
         It 'rejects <Code>' -ForEach @(

@@ -43,8 +43,9 @@ internal static partial class JobNames
         : null;
 
     /// <summary>
-    /// Shortens a name to a number of characters, of at least 8. It drops the prefix of a schedule's run, as in <c>…/row-17</c>. If
-    /// that is not enough, it drops the middle, or whatever else the name shares with the others.
+    /// Shortens the name of a job or a run to a number of characters, of at least 8. Of a schedule's run it keeps the day and the
+    /// time, as in <c>…03-10T02:00…/row-17</c>, and of any other name both ends. If the result also matches another name, it keeps the
+    /// parts in which they differ.
     /// </summary>
     /// <param name="name">The name.</param>
     /// <param name="width">The maximum length.</param>
@@ -52,25 +53,22 @@ internal static partial class JobNames
     public static string Shorten(string name, int width, IEnumerable<string>? others = null)
     {
         width = Math.Max(width, 8);
-        string own = name.Length <= width ? name : WithoutRun(name);
-        if (own.Length <= width)
+        if (name.Length <= width)
         {
-            return own;
+            return name;
         }
 
-        int head = width / 3;
-        int tailStart = own.Length - (width - head - 1);
-        int differs = (others ?? []).Select(WithoutRun).Where(other => other != own)
-            .Select(other => own.AsSpan().CommonPrefixLength(other)).DefaultIfEmpty().Max();
-        if (differs < head || differs >= tailStart)
+        var differences = new List<int>();
+        string shortened = NameExcerpt.Of(name, width, differences);
+        while (others?.Where(other => other != name && Matches(shortened, other))
+            .Select(other => Math.Min(name.AsSpan().CommonPrefixLength(other), name.Length - 1))
+            .Except(differences).DefaultIfEmpty(-1).Max() is >= 0 and var difference)
         {
-            return $"{Slice(own, 0, head)}{Ellipsis}{Slice(own, tailStart, own.Length)}";
+            differences.Add(difference);
+            shortened = NameExcerpt.Of(name, width, differences);
         }
 
-        int start = Math.Max(1, differs - (width / 2));
-        return differs < width - 1
-            ? $"{Slice(own, 0, width - 1)}{Ellipsis}"
-            : $"{Ellipsis}{Slice(own, start, start + width - 2)}{Ellipsis}";
+        return shortened;
     }
 
     /// <summary>Whether a name can be shortened to a text, in which each ellipsis stands for any characters.</summary>
@@ -98,17 +96,8 @@ internal static partial class JobNames
         return rest.EndsWith(parts[^1], StringComparison.Ordinal);
     }
 
-    private static string WithoutRun(string name) => RunPrefix().Replace(name, $"{Ellipsis}/");
-
-    /// <summary>Leaves out half of a surrogate pair at either end.</summary>
-    private static string Slice(string text, int start, int end) =>
-        text[(char.IsLowSurrogate(text[start]) ? start + 1 : start)..(char.IsHighSurrogate(text[end - 1]) ? end - 1 : end)];
-
     [GeneratedRegex(
         @"^(?<topic>[^\[@/]+)(?:(?:\[(?<partition>[0-9]{1,9})\])?@|/(?<partition>[0-9]{1,9}) @ )(?<offset>[0-9]{1,18})"
         + @"(?:/(?<due>[0-9]{1,11})/(?<id>.+))?$")]
     private static partial Regex Handle();
-
-    [GeneratedRegex("^[^/@]+@[^/]+/(?=.)")]
-    private static partial Regex RunPrefix();
 }

@@ -6,14 +6,11 @@ namespace Wiber.Client.Consuming.Queues;
 
 /// <summary>
 /// Finds the jobs of a queue by the names that front ends show: an ID, QUEUE/ID, a handle, or a name that
-/// <see cref="JobNames.Shorten"/> has shortened.
+/// <see cref="JobNames.Shorten"/> has shortened. A name that matches several jobs selects none, whatever their states.
 /// </summary>
 /// <param name="client">The client.</param>
 /// <param name="queue">The queue.</param>
-/// <param name="canChange">
-/// Whether the caller's action applies to a job. A shortened name recurs in each run, so it selects among these jobs if it matches one.
-/// </param>
-internal sealed class JobLookup(WiberClient client, string queue, Func<QueueJob, bool>? canChange = null)
+internal sealed class JobLookup(WiberClient client, string queue)
 {
     /// <summary>The node has no index of shortened names, so the client reads the jobs.</summary>
     private const int SearchedJobsMax = 100_000;
@@ -33,13 +30,12 @@ internal sealed class JobLookup(WiberClient client, string queue, Func<QueueJob,
 
     /// <summary>Finds a job without its queue. Returns null if no queue has it.</summary>
     /// <exception cref="WiberApiException">The name matches several jobs, or a request failed.</exception>
-    public static async Task<QueueJob?> FindInAnyQueueAsync(
-        WiberClient client, string name, Func<QueueJob, bool>? canChange, CancellationToken cancellationToken)
+    public static async Task<QueueJob?> FindInAnyQueueAsync(WiberClient client, string name, CancellationToken cancellationToken)
     {
         var found = new List<QueueJob>();
         foreach (string each in await ListQueuesAsync(client, cancellationToken).ConfigureAwait(false))
         {
-            if (await new JobLookup(client, each, canChange).TryReadAsync(name, cancellationToken).ConfigureAwait(false) is { } job)
+            if (await new JobLookup(client, each).TryReadAsync(name, cancellationToken).ConfigureAwait(false) is { } job)
             {
                 found.Add(job);
             }
@@ -61,7 +57,7 @@ internal sealed class JobLookup(WiberClient client, string queue, Func<QueueJob,
         {
             return (await ListQueuesAsync(client, cancellationToken).ConfigureAwait(false)).Contains(name)
                 ? null
-                : await FindInAnyQueueAsync(client, name, canChange: null, cancellationToken).ConfigureAwait(false);
+                : await FindInAnyQueueAsync(client, name, cancellationToken).ConfigureAwait(false);
         }
         catch (WiberApiException error) when (!error.IsTransient && error.Code != WiberErrorCodes.UnknownJob)
         {
@@ -80,7 +76,7 @@ internal sealed class JobLookup(WiberClient client, string queue, Func<QueueJob,
         try
         {
             return await HasQueueAndIdAsync(client, name, cancellationToken).ConfigureAwait(false) ? name
-                : await FindInAnyQueueAsync(client, name, canChange: null, cancellationToken).ConfigureAwait(false) is { Id: not null } job
+                : await FindInAnyQueueAsync(client, name, cancellationToken).ConfigureAwait(false) is { Id: not null } job
                 ? ParentJob.NameOf(job.Queue, job.Id)
                 : asGiven;
         }
@@ -135,7 +131,31 @@ internal sealed class JobLookup(WiberClient client, string queue, Func<QueueJob,
         }
     }
 
-    private static WiberApiException Unknown(string text) => new(WiberErrorCodes.UnknownJob, 404, TerminalText.Escape(text));
+    /// <summary>Reads the jobs of the queue to find those that a shortened name matches. It stops after the page with the second.</summary>
+    /// <exception cref="WiberApiException">The queue has too many jobs, or a request failed.</exception>
+    public async Task<List<QueueJob>> SearchAsync(string name, Func<QueueJob, bool> isMatch, CancellationToken cancellationToken)
+    {
+        var jobs = new List<QueueJob>();
+        int searched = 0;
+        var all = new JobFilter { Since = DateTimeOffset.UnixEpoch };
+        await foreach (IReadOnlyList<QueueJob> page in client.ListJobsAsync(queue, all, long.MaxValue, cancellationToken).ConfigureAwait(false))
+        {
+            jobs.AddRange(page.Where(isMatch));
+            if (jobs.Count > 1)
+            {
+                break;
+            }
+
+            if ((searched += page.Count) > SearchedJobsMax)
+            {
+                throw Unknown($"queue {queue} has too many jobs to search for the shortened name \"{name}\"; specify the whole ID");
+            }
+        }
+
+        return jobs;
+    }
+
+    public static WiberApiException Unknown(string text) => new(WiberErrorCodes.UnknownJob, 404, TerminalText.Escape(text));
 
     private static async Task<bool> HasQueueAndIdAsync(WiberClient client, string name, CancellationToken cancellationToken)
     {
@@ -209,33 +229,8 @@ internal sealed class JobLookup(WiberClient client, string queue, Func<QueueJob,
     private async Task<List<QueueJob>> ListAsync(string id, CancellationToken cancellationToken)
     {
         List<QueueJob> jobs = await ListByIdAsync(id, cancellationToken).ConfigureAwait(false);
-        if (jobs.Count > 0 || !id.Contains(JobNames.Ellipsis, StringComparison.Ordinal))
-        {
-            return jobs;
-        }
-
-        // Without a job to change, the others let the caller say why.
-        var others = new List<QueueJob>();
-        int searched = 0;
-        var all = new JobFilter { Since = DateTimeOffset.UnixEpoch };
-        await foreach (IReadOnlyList<QueueJob> page in client.ListJobsAsync(queue, all, long.MaxValue, cancellationToken).ConfigureAwait(false))
-        {
-            foreach (QueueJob job in page.Where(job => JobNames.Matches(id, JobNames.Of(job))))
-            {
-                (canChange?.Invoke(job) ?? true ? jobs : others).Add(job);
-            }
-
-            if (jobs.Count > 1)
-            {
-                break;
-            }
-
-            if ((searched += page.Count) > SearchedJobsMax)
-            {
-                throw Unknown($"queue {queue} has too many jobs to search for the shortened name \"{id}\"; specify the whole ID");
-            }
-        }
-
-        return jobs.Count > 0 ? jobs : others;
+        return jobs.Count > 0 || !id.Contains(JobNames.Ellipsis, StringComparison.Ordinal)
+            ? jobs
+            : await SearchAsync(id, job => JobNames.Matches(id, JobNames.Of(job)), cancellationToken).ConfigureAwait(false);
     }
 }

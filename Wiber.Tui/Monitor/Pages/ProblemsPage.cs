@@ -28,7 +28,7 @@ internal sealed record ProblemsPage(IReadOnlyList<ClusterProblem>? Problems, int
     private static IEnumerable<Cell[]> Wrap(Cell cell, int width) =>
         TextColumns.Wrap(cell.Text, width, Indent).Select(line => (Cell[])[cell with { Text = line }]);
 
-    /// <summary>A remedy marks its commands with backticks. They are shown in bold instead, also across lines.</summary>
+    /// <summary>A remedy marks its keys and commands with backticks. They are shown in bold instead, also across lines.</summary>
     private static IEnumerable<Cell[]> WrapRemedy(string remedy, int width)
     {
         int marks = 0;

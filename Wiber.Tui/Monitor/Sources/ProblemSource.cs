@@ -3,6 +3,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Diagnostics;
 using Wiber.Tui.Monitor.Events;
+using Wiber.Tui.Monitor.Keys;
 
 namespace Wiber.Tui.Monitor.Sources;
 
@@ -30,7 +31,7 @@ internal sealed class ProblemSource(NodeRoster roster, WiberClientOptions option
     {
         try
         {
-            return (await ClusterCheck.ReadAsync(client, new ConsoleAdvice(), cancellationToken)).FindProblems();
+            return (await ClusterCheck.ReadAsync(client, new MonitorAdvice(), cancellationToken)).FindProblems();
         }
         catch (WiberApiException error)
         {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Text;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
@@ -37,7 +38,7 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
     {
         IQueryCollection query = context.Request.Query;
         string run = (string?)query["run"] is { Length: > 0 } given
-            ? given
+            ? await RunLookup.ResolveAsync(gateway.Client, given, context.RequestAborted)
             : throw new ProblemException(GatewayProblem.Invalid("specify run"));
         JobPage page = await gateway.Client.GetRunAsync(run, query["state"], query["after"], PageSize, context.RequestAborted);
         JobView[] jobs = JobView.Of(page.Jobs, queue: null);

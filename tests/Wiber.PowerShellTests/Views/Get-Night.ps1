@@ -100,7 +100,8 @@ $nodes = Select-Night @(New-Node n1 ($up + @{ Role = 'Leader' }); New-Node n2 ($
     New-Node n4 @{ State = 'Up'; Role = 'Follower'; Term = 1207; CommitIndex = 12; Lag = 1234567; Health = 'disk_stalled' }
 )
 $summary = [Wiber.Client.Api.Groups.RunSummary] @{
-    Id = $run; Done = Select-Night 2002 1999; Dead = Select-Night 0 3; StartedAt = $two; EndedAt = $two.AddSeconds(128)
+    Id = $run; Done = Select-Night 2002 1999; Dead = Select-Night 0 3; Died = Select-Night 0 5
+    StartedAt = $two; EndedAt = $two.AddSeconds(128)
 }
 $next = [datetimeoffset] '2026-01-04T01:00:00Z'
 $schedule = @{ Name = 'nightly'; Cron = '0 2 * * *'; TimeZone = 'Europe/Berlin'; Topic = 'split'; NextRun = $next }
@@ -155,7 +156,8 @@ $sent = @{ Topic = $name; Offset = $count; Id = Select-Night order-1 0f8fad5b-d9
         New-Copy Schedules.WiberSchedule ($schedule + @{ LastOutcome = 'Dead' })
         New-Copy Schedules.WiberSchedule @{ Name = 'office-hours-cleanup'; Cron = '*/15 8-18 * * MON-FRI'; Topic = $queue; Paused = $true }
     )
-    '(Get-WiberSchedule nightly).RecentRuns'    = [Wiber.Client.Api.ScheduleRun] @{ Id = $run; Time = $two; State = $summary.State; Run = $summary }
+    '(Get-WiberSchedule nightly).RecentRuns'    = [Wiber.Client.Api.ScheduleRun] @{ Id = $run; Time = $next.AddDays(-1); State = $summary.State; Run = $summary } |
+        Add-Member TimeZone Europe/Berlin -PassThru
     'Wait-WiberJob -Run nightly'                = $summary
     'Get-WiberWorker'                           = New-Copy Setup.WiberWorker @{
         Name = $queue; State = Select-Night running stopped; Account = 'wiber'; Version = '0.7.0'; Command = "pwsh -File $config.ps1"

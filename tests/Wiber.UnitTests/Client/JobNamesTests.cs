@@ -20,7 +20,36 @@ public sealed class JobNamesTests
     {
         const string Name = "nightly@2026-03-10T02:00:00Z/row-17";
 
-        Assert.Equal((Name, "…/row-17"), (JobNames.Shorten(Name, Name.Length), JobNames.Shorten(Name, Name.Length - 1)));
+        Assert.Equal((Name, "…03-10T02:00…/row-17"), (JobNames.Shorten(Name, Name.Length), JobNames.Shorten(Name, Name.Length - 1)));
+    }
+
+    [Theory]
+    [InlineData("nightly@2026-03-10T02:00:00Z/customer-000123", 22, "…03-10T02:00…er-000123")]
+    [InlineData("nightly@2026-03-10T02:00:00Z/row-17", 16, "…03-10…/row-17")]
+    [InlineData("nightly@0f8fad5bd9cb469f/row-17", 22, "…0f8fad5b…/row-17")]
+    [InlineData("customer-statements@2026-03-10T02:00:00Z", 28, "custom…@2026-03-10T02:00:00Z")]
+    [InlineData("customer-statements@2026-03-10T02:00:00Z", 18, "custo…03-10T02:00…")]
+    [InlineData("ana.beatriz.de.souza@mail.example.org", 18, "ana.be…example.org")]
+    public void A_shortened_name_keeps_the_part_that_differs_between_nights(string name, int width, string shortened) =>
+        Assert.Equal(shortened, JobNames.Shorten(name, width));
+
+    [Fact]
+    public void Names_that_differ_in_several_places_are_each_shortened_to_match_only_themselves()
+    {
+        string[] names =
+        [
+            .. from run in (string[])["", "nightly@2026-03-10T02:00:00Z/", "nightly@2026-03-11T02:00:00Z/", "monthly@2026-03-11T02:00:00Z/"]
+               from month in (string[])["03", "04"]
+               from customer in (string[])["17", "18"]
+               select $"{run}statement-2026-{month}-of-the-customer-000{customer}-with-all-attachments.pdf",
+        ];
+
+        foreach (string name in names)
+        {
+            string shortened = JobNames.Shorten(name, 28, names);
+
+            Assert.Equal([name], names.Where(other => JobNames.Matches(shortened, other)));
+        }
     }
 
     [Fact]

@@ -82,13 +82,17 @@ public sealed class QueueViewTests(SingleNode node) : IClassFixture<SingleNode>,
     }
 
     [Fact]
-    public async Task A_shortened_name_selects_the_job_that_can_be_changed_and_a_wait_needs_no_queue()
+    public async Task A_shortened_name_of_two_nights_selects_neither_and_a_wait_needs_no_queue()
     {
         await _client.CreateQueueAsync("nights");
         await _client.StartJobsAsync("nights", [.. ((string[])["n@1/y", "n@2/y", "lone"]).Select(id => OutgoingMessage.Text("") with { Id = id })]);
         await ShowAsync("jobs", "cancel", "nights", "n@1/y", "lone");
 
-        Assert.Matches("\nn@2/y +cancelled", (await ShowAsync("jobs", "cancel", "…/y")).Output);
+        Assert.Contains("n@1/y or n@2/y", (await ShowAsync("jobs", "cancel", "…/y")).Error, StringComparison.Ordinal);
+        Assert.Contains("n@1/y or n@2/y", (await ShowAsync("jobs", "show", "nights", "…/y")).Error, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<WiberApiException>(() => _client.PollJobsAsync("nights", new() { Id = "…/y" }, null, 10, default));
+        Assert.Contains("--state dead?", (await ShowAsync("jobs", "retry", "nights", "--all")).Error, StringComparison.Ordinal);
+        Assert.Equal(1, (await _client.GetGroupAsync("nights")).Jobs!.Waiting);
         Assert.StartsWith("1 cancelled\n", (await ShowAsync("jobs", "wait", "lone", "--within", "30s")).Output, StringComparison.Ordinal);
     }
 

@@ -1,4 +1,5 @@
 using Wiber.Client;
+using Wiber.Client.Api.Groups;
 using Wiber.Tui.CommandLine;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;
@@ -111,6 +112,8 @@ public sealed class WholeRunTests(SingleNode node) : IClassFixture<SingleNode>, 
     [Theory]
     [InlineData("jobs --run NAME@typo", ExitCode.Done)]
     [InlineData("jobs NAME --run NAME@typo --state dead", ExitCode.Done)]
+    [InlineData("jobs show --run NAME@typo", ExitCode.Done)]
+    [InlineData("jobs cancel NAME --run NAME@typo", ExitCode.Done)]
     [InlineData("jobs wait NAME --run NAME@typo", ExitCode.Failed)]
     [InlineData("jobs retry --run NAME@typo", ExitCode.Failed)]
     public async Task A_run_that_does_not_exist_is_reported(string line, int exitCode)
@@ -120,6 +123,35 @@ public sealed class WholeRunTests(SingleNode node) : IClassFixture<SingleNode>, 
 
         Assert.Equal((exitCode, true), (mistyped.ExitCode, mistyped.Error.Contains("does not exist", StringComparison.Ordinal)));
         Assert.DoesNotContain("does not exist", (await RunAsync(line)).Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_run_is_selected_by_every_name_that_a_front_end_shows_and_by_no_ambiguous_one()
+    {
+        string run = (await _client.RunScheduleAsync(_name)).Id!;
+        await RunAsync($"queue start NAME-rows a --id scheduled --parent NAME/{run}");
+        await RunAsync("queue start NAME-rows b --id NAME-by-hand");
+        await RunAsync("queue start NAME-rows c --id manual --parent NAME-by-hand");
+
+        foreach ((string name, string child) in ((string, string)[])
+        [
+            (JobNames.Shorten(run, 20), "scheduled"), ("NAME-rows@1", "manual"), ("NAME-by-hand", "manual"), ("NAME-r…-hand", "manual"),
+        ])
+        {
+            Assert.Contains($"/{child}\"", (await RunAsync($"jobs --run {name} --json")).Output, StringComparison.Ordinal);
+            Assert.Contains($"/{child}\"", (await RunAsync($"jobs show NAME-rows --run {name} --json")).Output, StringComparison.Ordinal);
+        }
+
+        foreach ((string name, string error) in ((string, string)[])
+            [("NAME-rows@9", "does not exist"), ("NAME-rows@2", "has started no jobs"), ("NAME…typo", "does not exist"), ("NAME…", "several runs")])
+        {
+            foreach (string command in (string[])["jobs", "jobs show", "jobs cancel NAME-rows"])
+            {
+                ConsoleRun rejected = await RunAsync($"{command} --run {name}");
+
+                Assert.Equal((ExitCode.Failed, true), (rejected.ExitCode, rejected.Error.Contains(error, StringComparison.Ordinal)));
+            }
+        }
     }
 
     [Theory]

@@ -27,6 +27,19 @@ public sealed class KeyTableTests
     }
 
     [Fact]
+    public void The_keys_of_a_remedy_start_its_node_from_the_page_of_problems()
+    {
+        SampleCluster cluster = SampleCluster.Running(asksFirst: false).Down("n2").Press('!');
+
+        foreach (string key in new MonitorAdvice().Start("n2").Split('`').Where((_, index) => index % 2 == 1))
+        {
+            cluster.Press(KeyTable.All.SelectMany(binding => binding.Keys).First(each => each.ToString() == key));
+        }
+
+        Assert.Equal("wiber start n2", cluster.State.LastCommand?.Shell);
+    }
+
+    [Fact]
     public void The_help_has_every_row()
     {
         string help = string.Join('\n', new HelpPage(IsReadOnly: false).Lines(80));

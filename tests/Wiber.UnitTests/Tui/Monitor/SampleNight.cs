@@ -73,13 +73,13 @@ internal sealed class SampleNight(bool isBad)
 
     private SampleCluster Start(SampleCluster cluster) => !isBad ? cluster : cluster.Down("n3").Happen(new MonitorEvent.ProblemsFound(
     [
-        new(ClusterFinding.Error("Node", "n3", "the node is not running", "Start it with `wiber start n3`."), ProblemSubject.Node),
+        new(ClusterFinding.Error("Node", "n3", "the node is not running", new MonitorAdvice().Start("n3")), ProblemSubject.Node),
         new(
             ClusterFinding.Error(
                 "Dead jobs",
                 "import",
                 $"2000 jobs are dead: {Run}/row-1500 and 1999 more; latest error: {Error}",
-                "See `wiber jobs import --state dead`. Fix the cause and run `wiber jobs retry import --state dead`."),
+                ((IClusterAdvice)new MonitorAdvice()).HandleDeadJobs("import")),
             ProblemSubject.Queue),
     ]));
 
