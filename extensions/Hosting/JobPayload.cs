@@ -10,18 +10,6 @@ namespace Wiber.Client.Hosting;
 /// <summary>Serializes jobs and their results, with the types that a worker or PowerShell needs to read them.</summary>
 internal static class JobPayload
 {
-    /// <summary>How a payload differs from that of an earlier attempt.</summary>
-    [Flags]
-    private enum Difference
-    {
-        None = 0,
-        GainedProperty = 1,
-        LostProperty = 2,
-
-        /// <summary>Another value, or a replaced property, whose value the stored job would lack.</summary>
-        Conflict = GainedProperty | LostProperty,
-    }
-
     public static Type ItemOf(Type collection) =>
         collection.GetElementType() ?? collection.GenericTypeArguments.LastOrDefault() ?? typeof(object);
 
@@ -43,7 +31,9 @@ internal static class JobPayload
             message = JobType.Of(actual.Type).AddTo(message);
         }
 
-        string? types = FindTypes(message.Payload, actual);
+        using var document = JsonDocument.Parse(message.Payload, new() { MaxDepth = actual.Options.MaxDepth });
+        message = AbsentProperty.AddOmitted(message, document.RootElement, actual);
+        string? types = FindTypes(document.RootElement, actual.Type, actual.Options);
         if (types is not null && !PayloadTypes.Fits(types))
         {
             warn(PayloadTypes.TooLarge);
@@ -53,30 +43,9 @@ internal static class JobPayload
         return types is null ? message : message.WithHeaders(new MessageHeader(PayloadTypes.Header, types));
     }
 
-    /// <summary>
-    /// Whether a stored job has the same type and values, apart from properties that the type has either gained or lost.
-    /// </summary>
-    public static bool IsEarlierVersion<T>(Message earlier, T? job, JsonTypeInfo<T> declared)
-    {
-        JsonTypeInfo json = FindActualType(job, declared) ?? declared;
-        if (JobType.Read(earlier) is not { } type || !JobType.Of(json.Type).Includes(type))
-        {
-            return false;
-        }
-
-        try
-        {
-            // The round trip drops the removed properties, and adds the new ones.
-            byte[] payload = earlier.GetBytes();
-            using var stored = JsonDocument.Parse(payload, new() { MaxDepth = json.Options.MaxDepth });
-            JsonElement converted = JsonSerializer.SerializeToElement(JsonSerializer.Deserialize(payload, json), json);
-            return Compare(stored.RootElement, converted, JsonSerializer.SerializeToElement(job, json)) != Difference.Conflict;
-        }
-        catch (Exception error) when (error is JsonException or ArgumentException or NotSupportedException or InvalidOperationException)
-        {
-            return false;
-        }
-    }
+    /// <inheritdoc cref="PayloadVersions.AreSameJob"/>
+    public static bool IsEarlierVersion<T>(Message earlier, T? job, JsonTypeInfo<T> declared) =>
+        PayloadVersions.AreSameJob(earlier, job, FindActualType(job, declared) ?? declared);
 
     /// <summary>Stores a handler's result, with its acknowledgement if the queue keeps output anyway.</summary>
     public static Task StoreResultAsync<T>(IRunningJob job, T result, JsonTypeInfo<T> json)
@@ -127,36 +96,6 @@ internal static class JobPayload
         && declared.Options.TryGetTypeInfo(type, out JsonTypeInfo? actual)
             ? actual
             : null;
-
-    /// <summary>Compares the converted payload with the current one, but only where the stored one has a value.</summary>
-    private static Difference Compare(JsonElement stored, JsonElement converted, JsonElement current)
-    {
-        Difference difference = Difference.None;
-        switch (stored.ValueKind, converted.ValueKind, current.ValueKind)
-        {
-            // A property that the serializer omits from the converted payload may have existed, with another value.
-            case (JsonValueKind.Object, JsonValueKind.Object, JsonValueKind.Object) when HasPropertiesOf(converted, current):
-                difference = HasPropertiesOf(converted, stored) ? Difference.None : Difference.LostProperty;
-                foreach (JsonProperty each in converted.EnumerateObject())
-                {
-                    difference |= !stored.TryGetProperty(each.Name, out JsonElement earlier) ? Difference.GainedProperty
-                        : current.TryGetProperty(each.Name, out JsonElement now) ? Compare(earlier, each.Value, now)
-                        : Difference.Conflict;
-                }
-
-                return difference;
-            case (JsonValueKind.Array, JsonValueKind.Array, JsonValueKind.Array)
-                when stored.GetArrayLength() == current.GetArrayLength()
-                    && converted.GetArrayLength() == current.GetArrayLength():
-                return stored.EnumerateArray().Zip(converted.EnumerateArray(), current.EnumerateArray())
-                    .Aggregate(difference, (all, items) => all | Compare(items.First, items.Second, items.Third));
-            default:
-                return stored.GetRawText() == current.GetRawText() ? Difference.None : Difference.Conflict;
-        }
-    }
-
-    private static bool HasPropertiesOf(JsonElement value, JsonElement other) =>
-        other.EnumerateObject().All(each => value.TryGetProperty(each.Name, out _));
 
     /// <summary>
     /// A converter can write a date or time in a format that a reader would misread, such as with the day first.

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 
@@ -5,11 +7,12 @@ namespace Wiber.Client.Hosting;
 
 /// <summary>Selects the handler of a job.</summary>
 /// <param name="handlers">The handlers of a worker.</param>
-/// <param name="warnOfType">
-/// Receives the names of a job's type and its handler's if they differ. If it is null, such a job has no handler.
-/// </param>
-internal sealed class JobRouter(BoundJobHandler[] handlers, Action<string, string>? warnOfType)
+/// <param name="acceptsOtherNames">Whether the only handler also runs a job of another name whose payload fits.</param>
+/// <param name="logger">Receives a warning for each handler that is selected without a common name.</param>
+internal sealed class JobRouter(BoundJobHandler[] handlers, bool acceptsOtherNames, ILogger logger)
 {
+    private readonly ConcurrentDictionary<string, bool> _warned = new(StringComparer.Ordinal);
+
     /// <summary>Returns null if no handler fits the job, or if several do.</summary>
     public BoundJobHandler? Find(Message job)
     {
@@ -22,10 +25,24 @@ internal sealed class JobRouter(BoundJobHandler[] handlers, Action<string, strin
             return matching is [var single] ? single : null;
         }
 
-        // Another service can have a nested copy of a top-level type.
         if (Array.FindAll(handlers, each => each.Type.DiffersOnlyInNesting(type!) && each.Matches(job) && each.IsComplete(job))
-            is [var copy])
+            is [var moved])
         {
+            return moved;
+        }
+
+        // Another service can have its own copy of a type, in any declaring type.
+        if (ListNamesakes(type!) is [var copy] && type!.MayHaveCopy())
+        {
+            if (_warned.TryAdd(copy.Type.Name, true))
+            {
+                logger.LogWarning(
+                    "A job of the type {Type} runs in the handler of {Handler}, which is probably this service's copy of it. "
+                    + "To confirm that, add the job's type to the copy with [FormerJobName]",
+                    type.Name,
+                    copy.Type.Name);
+            }
+
             return copy;
         }
 
@@ -36,10 +53,17 @@ internal sealed class JobRouter(BoundJobHandler[] handlers, Action<string, strin
 
         // The producer of a released program can have another name for the same type. But two nested types of one name, such
         // as CreateOrder.Command and DeleteOrder.Command, often have the same properties.
-        if (!only.AcceptsAnyType && warnOfType is not null
-            && !only.Type.DiffersOnlyInDeclaringTypes(type!) && only.IsComplete(job))
+        if (!only.AcceptsAnyType && acceptsOtherNames && !only.Type.DiffersOnlyInDeclaringTypes(type!) && only.IsComplete(job))
         {
-            warnOfType(type!.Name, only.Type.Name);
+            if (_warned.TryAdd(only.Type.Name, true))
+            {
+                logger.LogWarning(
+                    "A job of the type {Type} runs in the handler of {Handler}, because its payload fits. Give both types the same "
+                    + "name, or declare the queue with AddQueue, after which such a job fails",
+                    type!.Name,
+                    only.Type.Name);
+            }
+
             return only;
         }
 
@@ -57,11 +81,16 @@ internal sealed class JobRouter(BoundJobHandler[] handlers, Action<string, strin
         {
             { } type when ListNamed(type).Length == 0 =>
                 $"this worker has no handler for the job type {type.Name}, only for {names}; register one with AddWiberWorker, "
-                + "or add [FormerJobName] to a renamed type",
+                + (ListNamesakes(type) is [var namesake]
+                    ? $"or add [FormerJobName(\"{type.Name}\")] to {namesake.Type.Name} if that is the same job"
+                    : "or add [FormerJobName] to a renamed type"),
             var type => $"the job names {(type is null ? "no type" : $"the ambiguous type {type.Name}")}, and its payload "
                 + $"does not match exactly one of {names}; send the type's name in the header {JobType.ShortNameHeader}",
         });
     }
+
+    private BoundJobHandler[] ListNamesakes(JobType type) =>
+        Array.FindAll(handlers, each => each.Type.DiffersOnlyInDeclaringTypes(type));
 
     /// <summary>After a rollback, the job's former name can belong to another handler than its current one.</summary>
     private BoundJobHandler[] ListNamed(JobType type) =>

@@ -13,11 +13,13 @@ namespace Wiber.Client.Hosting;
 /// <param name="Names">
 /// The current name and the former ones, with declaring types. Empty if the sender has specified none.
 /// </param>
-internal sealed partial record JobType(string ShortName, string[] Names)
+/// <param name="Assembly">The name of the assembly that declares the type, or null if the sender has specified none.</param>
+internal sealed partial record JobType(string ShortName, string[] Names, string? Assembly)
 {
     public const string ShortNameHeader = "wiber-job-type";
 
     private const string NamesHeader = "wiber-job-type-names";
+    private const string AssemblyHeader = "wiber-job-assembly";
 
     private static readonly ConcurrentDictionary<Type, JobType> Known = new();
 
@@ -28,16 +30,20 @@ internal sealed partial record JobType(string ShortName, string[] Names)
     {
         string oldest = Format(type, usesFormerNames: true);
         return new JobType(
-            Shorten(oldest), [.. ListFormerNames(type).Prepend(Format(type, usesFormerNames: false)).Append(oldest).Distinct()]);
+            Shorten(oldest),
+            [.. ListFormerNames(type).Prepend(Format(type, usesFormerNames: false)).Append(oldest).Distinct()],
+            FindAssembly(type));
     });
 
     /// <summary>Returns null for a job that names no type.</summary>
     public static JobType? Read(Message job) => job.FindHeader(ShortNameHeader) is { } name
-        ? new(name, job.FindHeader(NamesHeader)?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [])
+        ? new(name, job.FindHeader(NamesHeader)?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [], job.FindHeader(AssemblyHeader))
         : null;
 
-    public OutgoingMessage AddTo(OutgoingMessage job) =>
-        job.WithHeaders(new MessageHeader(ShortNameHeader, ShortName), new MessageHeader(NamesHeader, string.Join(' ', Names)));
+    public OutgoingMessage AddTo(OutgoingMessage job) => job.WithHeaders(
+        new MessageHeader(ShortNameHeader, ShortName),
+        new MessageHeader(NamesHeader, string.Join(' ', Names)),
+        new MessageHeader(AssemblyHeader, Assembly ?? ""));
 
     /// <summary>Whether a job has this type, as far as its headers tell.</summary>
     public bool Includes(JobType job) => job.Names.Length > 0
@@ -49,6 +55,21 @@ internal sealed partial record JobType(string ShortName, string[] Names)
 
     public bool DiffersOnlyInDeclaringTypes(JobType other) =>
         Names.Select(Shorten).Intersect(other.Names.Select(Shorten)).Any();
+
+    /// <summary>
+    /// Whether a type of this program with other declaring types can be a copy of this one. A program needs no copy from an
+    /// assembly that it has, so there Orders.Delete and Customers.Delete are different jobs. And a name such as Command leaves
+    /// the meaning to the declaring type.
+    /// </summary>
+    public bool MayHaveCopy() => !string.IsNullOrEmpty(Assembly) && !RoleName().IsMatch(Shorten(Name))
+        && !Array.Exists(
+            AppDomain.CurrentDomain.GetAssemblies(),
+            each => each.FullName?.StartsWith($"{Assembly},", StringComparison.Ordinal) == true);
+
+    /// <summary>A collection is declared where its items are.</summary>
+    private static string? FindAssembly(Type type) => type.IsArray || type is { IsGenericType: true, IsNested: false }
+        ? FindAssembly(JobPayload.ItemOf(type))
+        : type.Assembly.GetName().Name;
 
     private static string Shorten(string name) => DeclaringTypes().Replace(name, "");
 
@@ -88,4 +109,8 @@ internal sealed partial record JobType(string ShortName, string[] Names)
 
     [GeneratedRegex(@"[^<>,.]+\.")]
     private static partial Regex DeclaringTypes();
+
+    [GeneratedRegex(@"\b(Args|Arguments|Cmd|Command|Data|Dto|Event|Input|Job|Message|Model|Notification|Options|Parameters|Params|"
+        + @"Payload|Query|Request|Task|Work)\b")]
+    private static partial Regex RoleName();
 }

@@ -93,7 +93,8 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
     }
 
     /// <summary>
-    /// Lists the constructor parameters that a payload which fits lacks, unless an earlier one has lacked them.
+    /// Lists the constructor parameters that a payload which fits lacks, unless its sender omitted them or an earlier one has
+    /// lacked them. .NET 8 does not reveal a constructor's parameters, so each property of a type that needs arguments counts.
     /// </summary>
     public string[] ListNewlyMissing(Message message)
     {
@@ -103,7 +104,11 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
         }
 
         using JsonDocument document = Parse(message);
-        return [.. ListMissing(document.RootElement, typeof(T), json.Options).Where(name => _reported.TryAdd(name, true))];
+        return [.. AbsentProperty.List(document.RootElement, json)
+            .Where(each => each.Owner.CreateObject is null || each.Owner.Type.IsValueType)
+            .Where(each => AbsentProperty.ReadOmitted(message)?.Contains(each.Path) != true)
+            .Select(each => $"{each.Owner.Type.Name}.{each.Name}")
+            .Where(name => _reported.TryAdd(name, true))];
     }
 
     private static bool IsComplete(JsonElement value, JsonTypeInfo type) => (type.Kind, value.ValueKind) switch
@@ -116,40 +121,8 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
         _ => true,
     };
 
-    /// <summary>A property with [JsonIgnore] is listed without accessors.</summary>
-    private static bool IsSerialized(JsonPropertyInfo property) => property is not { Get: null, Set: null };
-
-    /// <summary>
-    /// .NET 8 does not reveal a constructor's parameters, so each property of a type that needs arguments counts as one.
-    /// </summary>
-    private static IEnumerable<string> ListMissing(JsonElement value, Type type, JsonSerializerOptions options)
-    {
-        type = Nullable.GetUnderlyingType(type) ?? type;
-        if (value.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)
-            || !options.TryGetTypeInfo(type, out JsonTypeInfo? info))
-        {
-            return [];
-        }
-
-        StringComparison comparison =
-            options.PropertyNameCaseInsensitive ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
-        return (info.Kind, value.ValueKind) switch
-        {
-            (JsonTypeInfoKind.Enumerable, JsonValueKind.Array) =>
-                value.EnumerateArray().SelectMany(each => ListMissing(each, JobPayload.ItemOf(type), options)),
-            (JsonTypeInfoKind.Object, JsonValueKind.Object) =>
-                info.Properties.Where(each => IsSerialized(each) && !each.IsExtensionData).SelectMany(ListOfProperty),
-            _ => [],
-        };
-
-        IEnumerable<string> ListOfProperty(JsonPropertyInfo property) =>
-            value.EnumerateObject().Where(each => each.Name.Equals(property.Name, comparison)).ToArray() is [.., var found]
-                ? ListMissing(found.Value, property.PropertyType, options)
-                : info.CreateObject is null || type.IsValueType ? [$"{type.Name}.{property.Name}"] : [];
-    }
-
     private static HashSet<string> ListProperties(JsonTypeInfo type) => new(
-        type.Properties.Where(IsSerialized).Select(property => property.Name),
+        type.Properties.Where(AbsentProperty.IsSerialized).Select(property => property.Name),
         type.Options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal);
 
     private static JsonDocument Parse(Message message) =>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -13,6 +14,7 @@ internal sealed class TopicTypes
     private readonly List<Func<Type, JsonTypeInfo?>> _sources = [];
     private readonly Dictionary<Type, string> _topics = [];
     private readonly List<(Type Type, string Topic, string? DeadLetterTopic)> _consumers = [];
+    private readonly ConcurrentDictionary<Type, bool> _used = new();
     private JsonSerializerOptions? _defaults;
 
     public void Add(Func<Type, JsonTypeInfo?> source) => _sources.Add(source);
@@ -57,9 +59,13 @@ internal sealed class TopicTypes
         return topic;
     }
 
+    /// <summary>Whether this service has itself written or read a job's type.</summary>
+    public bool HasUsed(JobType job) => _used.Any(each => JobType.Of(each.Key).Name == job.Name);
+
     /// <exception cref="InvalidOperationException">No context has the type.</exception>
     public JsonTypeInfo<T> JsonOf<T>()
     {
+        _used.GetOrAdd(typeof(T), true);
         foreach (Func<Type, JsonTypeInfo?> source in _sources)
         {
             if (source(typeof(T)) is JsonTypeInfo<T> found)

@@ -8,9 +8,10 @@ namespace Wiber.Client.Hosting;
 /// Leaves the jobs of a type that a worker does not know to the other workers, which may be of another version. A postponement
 /// uses no attempt. The cluster does not know the workers' types, so a job that keeps returning fails after a grace period.
 /// </summary>
-internal sealed class UnknownJobs(WiberClient client, string queue, DeployTiming timing, ILogger logger)
+internal sealed class UnknownJobs(WiberClient client, string queue, TopicTypes types, DeployTiming timing, ILogger logger)
 {
     private const int TrackedJobsMax = 100_000;
+    private const int LoggedTypesMax = 1_000;
 
     private static readonly TimeSpan DelayMin = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan DelayMax = TimeSpan.FromSeconds(15);
@@ -18,18 +19,21 @@ internal sealed class UnknownJobs(WiberClient client, string queue, DeployTiming
 
     // Also the lock of the other fields.
     private readonly Dictionary<(int Partition, long Offset), Sighting> _jobs = [];
+    private readonly HashSet<string> _loggedTypes = [];
     private readonly long _createdAt = client.Time.GetTimestamp();
     private TimeSpan _prunedAt;
     private TimeSpan? _countedAt;
-    private TimeSpan? _aloneSince;
+    private bool? _wasAlwaysAlone;
     private TimeSpan? _othersIdleSince;
 
     private TimeSpan Now => client.Time.GetElapsedTime(_createdAt);
 
     /// <summary>Returns false if the job's grace period is over.</summary>
-    public async Task<bool> TryPostponeAsync(Message job, CancellationToken cancellationToken)
+    public async Task<bool> TryPostponeAsync(Message job, string reason, CancellationToken cancellationToken)
     {
         await CountWorkersAsync(cancellationToken).ConfigureAwait(false);
+        JobType type = JobType.Read(job)!;
+        bool isOwnType = types.HasUsed(type);
         TimeSpan now = Now;
         TimeSpan age;
         lock (_jobs)
@@ -45,7 +49,7 @@ internal sealed class UnknownJobs(WiberClient client, string queue, DeployTiming
             age = now - seen.First;
             bool isOver = age >= timing.BusyGrace
                 || (age >= timing.SharedGrace && now - _othersIdleSince >= timing.SharedGrace)
-                || (age >= timing.SoleGrace && now - _aloneSince >= timing.SoleGrace);
+                || (age >= timing.SoleGrace && isOwnType && _wasAlwaysAlone == true);
             if (_jobs.Count < TrackedJobsMax || age > TimeSpan.Zero)
             {
                 _jobs[(job.Partition, job.Offset)] = new Sighting(seen.First, now, isOver ? job.Attempt : seen.FailedAttempt);
@@ -55,14 +59,11 @@ internal sealed class UnknownJobs(WiberClient client, string queue, DeployTiming
             {
                 return false;
             }
-        }
 
-        if (age == TimeSpan.Zero)
-        {
-            logger.LogInformation(
-                "Left job {Id} to the other workers, because this one has no handler for its type {Type}",
-                job.Id,
-                JobType.Read(job)!.Name);
+            if (_loggedTypes.Count < LoggedTypesMax && _loggedTypes.Add(type.Name))
+            {
+                logger.LogWarning("Left job {Id} to the other workers: {Reason}. Further such jobs are not logged", job.Id, reason);
+            }
         }
 
         job.Postpone(TimeSpan.FromTicks(Math.Clamp(age.Ticks / 4, DelayMin.Ticks, DelayMax.Ticks)));
@@ -94,7 +95,7 @@ internal sealed class UnknownJobs(WiberClient client, string queue, DeployTiming
             _countedAt = Now;
         }
 
-        (bool isAlone, bool areOthersIdle) = (false, false);
+        (bool? isAlone, bool areOthersIdle) = (null, false);
         try
         {
             GroupDescription group = await client.GetGroupAsync(queue, cancellationToken).ConfigureAwait(false);
@@ -109,7 +110,7 @@ internal sealed class UnknownJobs(WiberClient client, string queue, DeployTiming
 
         lock (_jobs)
         {
-            _aloneSince = isAlone ? _aloneSince ?? Now : null;
+            _wasAlwaysAlone = _wasAlwaysAlone == false ? false : isAlone;
             _othersIdleSince = areOthersIdle ? _othersIdleSince ?? Now : null;
         }
     }
@@ -121,12 +122,15 @@ internal sealed class UnknownJobs(WiberClient client, string queue, DeployTiming
 internal sealed record DeployTiming
 {
     /// <summary>
-    /// The grace period of a job of an unknown type while the queue has other workers. It restarts whenever one of them is
-    /// running a job, because that worker may have the handler but no capacity.
+    /// The grace period of a job of an unknown type. It restarts whenever another worker is running a job, because that worker
+    /// may have the handler but no capacity.
     /// </summary>
     public TimeSpan SharedGrace { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>The grace period of the only worker. A new instance can start a job before its worker has joined.</summary>
+    /// <summary>
+    /// The grace period if nothing suggests a deploy: the host uses the job's type itself, so that it is not from another version,
+    /// and its worker has not seen another one. The developer has then probably forgotten the handler.
+    /// </summary>
     public TimeSpan SoleGrace { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The limit of the restarts, because the other workers may never be idle.</summary>

@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Wiber.Client.Api;
+using Wiber.Client.Consuming;
 
 namespace Wiber.Client.Hosting;
 
@@ -169,7 +170,6 @@ public static class WiberConsumerExtensions
     private static ConsumerDescription DescribeWorker(JobHandlers worker, TopicTypes types, IServiceProvider provider)
     {
         QueueDeclaration? declaration = provider.GetRequiredService<Declarations>().Queues.GetValueOrDefault(worker.Queue);
-        int hasWarned = 0;
         return new ConsumerDescription(worker.Queue, worker.Queue, worker.Options ?? new() { Queue = true }, Bind)
         {
             IsDeclared = true,
@@ -178,30 +178,18 @@ public static class WiberConsumerExtensions
 
         Func<Message, MessageHandler?> Bind(ILogger logger)
         {
-            var router = new JobRouter(
-                worker.Bind(types, logger), declaration is null ? (type, handler) => WarnOfType(logger, type, handler) : null);
+            var router = new JobRouter(worker.Bind(types, logger), acceptsOtherNames: declaration is null, logger);
             var unknown = new UnknownJobs(
-                provider.GetRequiredService<WiberClient>(), worker.Queue, provider.GetRequiredService<DeployTiming>(), logger);
+                provider.GetRequiredService<WiberClient>(), worker.Queue, types, provider.GetRequiredService<DeployTiming>(), logger);
             provider.GetRequiredService<ScheduleWatch>().AddWorker(worker.Queue, router);
             return job => router.Find(job)?.Read(job) ?? (async (_, stop) =>
             {
-                if (!router.HasUnknownType(job) || !await unknown.TryPostponeAsync(job, stop).ConfigureAwait(false))
+                MessageFailedException error = router.Reject(job);
+                if (!router.HasUnknownType(job) || !await unknown.TryPostponeAsync(job, error.Message, stop).ConfigureAwait(false))
                 {
-                    throw router.Reject(job);
+                    throw error;
                 }
             });
-        }
-
-        void WarnOfType(ILogger logger, string type, string handler)
-        {
-            if (Interlocked.Exchange(ref hasWarned, 1) == 0)
-            {
-                logger.LogWarning(
-                    "A job of the type {Type} runs in the handler of {Handler}, because its payload fits. Give both types the same "
-                    + "name, or declare the queue with AddQueue, after which such a job fails",
-                    type,
-                    handler);
-            }
         }
     }
 

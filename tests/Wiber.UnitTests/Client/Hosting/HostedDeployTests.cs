@@ -19,7 +19,7 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
 {
     private readonly ConcurrentDictionary<string, bool> _interrupted = new();
 
-    /// <summary>The jobs of samples/Invoices. They have one attempt, so any failure is a dead job.</summary>
+    /// <summary>The jobs have one attempt, so any failure is a dead job. tests/Wiber.SampleDeploy deploys real processes.</summary>
     [Fact]
     public async Task No_job_dies_in_a_rolling_deploy_and_its_rollback()
     {
@@ -111,7 +111,48 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
         Assert.Equal(isAccepted ? null : WiberErrorCodes.RunConflict, ((WiberApiException?)error)?.Code);
     }
 
-    /// <summary>A new property looks the same, but accepting it would drop this child.</summary>
+    [Theory]
+    [InlineData(JsonIgnoreCondition.WhenWritingNull, true)]
+    [InlineData(JsonIgnoreCondition.WhenWritingNull, false)]
+    [InlineData(JsonIgnoreCondition.WhenWritingDefault, true)]
+    [InlineData(JsonIgnoreCondition.WhenWritingDefault, false)]
+    public async Task A_child_can_gain_a_property_whose_default_is_omitted(JsonIgnoreCondition condition, bool isRollback)
+    {
+        var options = new JsonSerializerOptions(JsonSerializerDefaults.Web) { DefaultIgnoreCondition = condition };
+        await StartAsync(wiber => Declare(wiber.UseJson(options)));
+        await Jobs.StartAsync(Queue, 0, id: "p");
+        Task Start<T>(T job) => Jobs.StartChildrenAsync(Queue, $"{Queue}/p", [job], id: _ => "c");
+        var old = new Version1.Letter(Note: null, [new(1)], new() { ["a"] = new(2) });
+        var current = new Version2.Letter(Note: null, [new(1, "tea")], new() { ["a"] = new(2, "rum") }, Sender: "shop");
+
+        await (isRollback ? Start(current) : Start(old));
+        await (isRollback ? Start(old) : Start(current));
+
+        // The earlier version had this property, and a key is not a property.
+        await Assert.ThrowsAsync<WiberApiException>(() => Start(current with { Note = "urgent" }));
+        await Assert.ThrowsAsync<WiberApiException>(() => Start(current with { Extras = new(current.Extras) { ["b"] = new(3, null) } }));
+    }
+
+    [Fact]
+    public async Task A_property_that_the_sender_omitted_is_not_logged_as_missing()
+    {
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Refund>(Queue, RecordAsync));
+
+        Assert.Equal("done", (await WaitAsync(await Jobs.StartAsync(Queue, new Refund("may", 0)))).State);
+        Assert.False(HasLogged(" lacks "));
+    }
+
+    [Fact]
+    public async Task A_value_for_a_property_that_release_0_7_may_have_omitted_is_a_conflict()
+    {
+        await StartAsync(wiber => Declare(wiber));
+        await Jobs.StartAsync(Queue, 0, id: "p");
+        await Client.StartChildrenAsync(Queue, $"{Queue}/p", [Released("Refund", """{"month":"may"}""") with { Id = "c" }]);
+
+        await Assert.ThrowsAsync<WiberApiException>(
+            () => Jobs.StartChildrenAsync(Queue, $"{Queue}/p", [new Refund("may", 5)], id: _ => "c"));
+    }
+
     [Fact]
     public async Task A_value_for_an_omitted_property_is_a_conflict()
     {
@@ -141,7 +182,7 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
         JobHandle job = await Jobs.StartAsync(Queue, new Audit("may"));
         IHost old = await StartVersionAsync(1);
 
-        await (isLimitReached ? WaitAsync(job) : WaitForLogAsync("no handler for its type Audit"));
+        await (isLimitReached ? WaitAsync(job) : WaitForLogAsync("no handler for the job type Audit"));
         await old.StopAsync();
         Handled.Enqueue("finish");
 
@@ -157,17 +198,45 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
         Assert.Equal("dead", (await WaitAsync(await Jobs.StartAsync(Queue, new Audit("may")))).State);
     }
 
+    /// <summary>The short grace period is over from the start, and must not apply.</summary>
     [Fact]
-    public async Task A_job_waits_for_an_instance_with_its_handler_without_using_an_attempt()
+    public async Task A_job_of_another_version_waits_for_its_handler_without_using_an_attempt()
     {
-        Timing = new() { SoleGrace = TimeSpan.FromMinutes(10) };
         await StartVersionAsync(1);
+        await StartAsync(wiber => Declare(wiber));
         JobHandle job = await Jobs.StartAsync(Queue, new Audit("may"));
-        await WaitForLogAsync("no handler for its type Audit");
+        await WaitForLogAsync("no handler for the job type Audit");
 
         await StartVersionAsync(2);
 
         Assert.True(await WaitAsync(job) is { State: "done", LastError: null });
+    }
+
+    [Fact]
+    public async Task A_job_waits_for_a_worker_that_has_left()
+    {
+        IHost other = await StartVersionAsync(1);
+        await StartVersionAsync(1);
+        await WaitForLogAsync($"Created queue {Queue}");
+        await WaitUntilAsync(async () => (await Client.GetGroupAsync(Queue)).Members.Count == 2);
+        await Jobs.StartAsync(Queue, new Audit("may"));
+        await WaitUntilAsync(() => Task.FromResult(CountLogged("Left job") == 2));
+        await other.StopAsync();
+
+        // A worker counts the others once a second, so it knows that it is alone when this job is due.
+        await Jobs.StartAsync(Queue, new Refund("may", 1), delay: TimeSpan.FromSeconds(1.5));
+        await WaitForLogAsync("no handler for the job type HostedDeployTests.Refund");
+
+        Assert.Equal(0, (await Client.GetGroupAsync(Queue)).Jobs!.Dead);
+    }
+
+    [Fact]
+    public async Task A_job_of_another_version_ends_dead_after_the_long_grace_period()
+    {
+        Timing = new() { SharedGrace = TimeSpan.FromMilliseconds(500) };
+        await StartVersionAsync(1);
+
+        Assert.Equal("dead", (await RunAsync(JobType.Of(typeof(Audit)).AddTo("""{"month":"may"}"""))).State);
     }
 
     [Fact]
@@ -210,12 +279,31 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
         Assert.Empty(Handled);
     }
 
+    [Theory]
+    [InlineData("Producer.Order", "Producer", """{"id":7,"note":"tea"}""", true)]
+    [InlineData("Producer.Order", "Producer", """{"id":7,"price":5}""", true)]
+    [InlineData("Order", "Producer", """{"id":7}""", true)]
+    [InlineData("Producer.Order", null, """{"id":7,"note":"tea"}""", false)]
+    [InlineData("DeleteOrder.Command", "Producer", """{"id":7}""", false)]
+    public async Task A_job_of_another_service_reaches_the_nested_copy_of_its_type(
+        string type, string? otherAssembly, string payload, bool isCopy)
+    {
+        Timing = new() { SharedGrace = TimeSpan.Zero };
+        await StartAsync(
+            wiber => Declare(wiber).AddWiberWorker<Consumer.Order>(Queue, RecordAsync).AddWiberWorker<ShipOrder.Command>(Queue, RecordAsync));
+        var sent = new JobType(type.Split('.')[^1], [type], otherAssembly ?? JobType.Of(typeof(Consumer.Order)).Assembly);
+
+        QueueJob job = await RunAsync(sent.AddTo(payload));
+
+        Assert.Equal((isCopy ? "done" : "dead", isCopy ? 1 : 0), (job.State, Handled.Count));
+        Assert.True(isCopy
+            ? HasLogged("probably this service's copy")
+            : job.LastError!.Contains($"[FormerJobName(\"{type}\")]", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task Jobs_of_release_0_7_reach_nested_and_renamed_types()
     {
-        static OutgoingMessage Released(string type, string payload) =>
-            OutgoingMessage.Text(payload) with { Headers = new Dictionary<string, string> { ["wiber-job-type"] = type } };
-
         await StartAsync(wiber => Declare(wiber).AddWiberWorker<Bill>(Queue, RecordAsync)
             .AddWiberWorker<CreateOrder.Command>(Queue, RecordAsync).AddWiberWorker<DeleteOrder.Command>(Queue, RecordAsync));
 
@@ -318,6 +406,9 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
             job.Headers!["wiber-types"]);
     }
 
+    private static OutgoingMessage Released(string type, string payload) =>
+        OutgoingMessage.Text(payload) with { Headers = new Dictionary<string, string> { ["wiber-job-type"] = type } };
+
     private Task<IHost> StartVersionAsync(int version) => StartAsync(wiber =>
     {
         IServiceCollection services = Declare(wiber);
@@ -375,6 +466,11 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
 
         public override void Write(Utf8JsonWriter writer, DateTime value, JsonSerializerOptions options) =>
             writer.WriteStringValue(value.ToString(format, provider: null));
+    }
+
+    private static class Consumer
+    {
+        public sealed record Order(int Id, string? Note);
     }
 
     private static class CreateOrder

@@ -3,3 +3,7 @@ namespace Wiber.UnitTests.Client.Hosting.Version1;
 internal sealed record Invoice(int Number);
 
 internal sealed record Summary(string Month);
+
+internal sealed record Letter(string? Note, Line[] Lines, Dictionary<string, Line> Extras);
+
+internal sealed record Line(int Number);

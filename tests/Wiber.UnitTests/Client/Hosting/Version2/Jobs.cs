@@ -11,3 +11,8 @@ internal sealed record Summary(string Month, int Copies);
 
 /// <summary>A new type.</summary>
 internal sealed record Audit(string Month);
+
+/// <summary>With a new property, also in its lines.</summary>
+internal sealed record Letter(string? Note, Line[] Lines, Dictionary<string, Line> Extras, string? Sender);
+
+internal sealed record Line(int Number, string? Note);
