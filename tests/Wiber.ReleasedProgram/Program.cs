@@ -27,6 +27,7 @@ ResolveReferences(typeof(WiberTestCluster).Assembly);
 await PublishAndConsumeAsync();
 await RequestAsync();
 await RunServiceAsync();
+await RunJobsAsync();
 ITopic<int> fake = new FakeTopic<int>();
 Expect("fake", (await fake.PublishAsync(1, null)).Topic);
 Console.WriteLine($"ok: client {typeof(WiberClient).Assembly.GetName().Version}, hosting {typeof(ITopic<>).Assembly.GetName().Version}");
@@ -90,6 +91,32 @@ async Task RunServiceAsync()
     Expect(spans.First().Id, spans.Last().ParentId);
 }
 
+async Task RunJobsAsync()
+{
+    var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+    builder.Configuration["ConnectionStrings:wiber"] = cluster.Addresses;
+    builder.AddWiber("wiber", options => options with { CallTimeout = TimeSpan.FromMinutes(1) })
+        .AddQueue("billing", new() { Attempts = 2, PauseMs = 100 })
+        .AddSchedule("yearly", "0 2 1 1 *", "billing", new Month(0), new() { TimeZone = "Europe/Berlin" });
+    builder.Services
+        .AddWiberWorkerWithResult<Invoice, string>("billing", (job, _, _) => Task.FromResult($"{job.Number}.pdf"))
+        .AddWiberWorker<string>("billing", (_, _, _) => Task.CompletedTask)
+        .AddWiberWorker<Month>("billing", async (job, context, stop) =>
+        {
+            JobStarter starter = context.Get<JobStarter>();
+            await starter.StartChildrenAsync("billing", context.Message.JobName!, [new Invoice(job.Invoice)], id: each => $"{each.Number}");
+            await starter.StartAfterAsync("billing", context.Message.JobName!, "summary", default);
+        });
+    using IHost host = builder.Build();
+    await host.StartAsync();
+
+    JobStarter jobs = host.Services.GetRequiredService<JobStarter>();
+    JobHandle month = await jobs.StartAsync("billing", new Month(7), id: "may");
+    Expect("3 done", (await month.WaitForRunAsync().WaitAsync(token)).ToString());
+    Expect("7.pdf", (await jobs.GetResultAsync<string>("billing", "may/7"))?.Value);
+    await host.StopAsync();
+}
+
 // These packages also call internal members of Wiber.Client, and a missing one would otherwise fail only when it is called.
 static void ResolveReferences(Assembly assembly)
 {
@@ -115,6 +142,10 @@ static void Expect<T>(T expected, T actual)
         throw new InvalidOperationException($"expected {expected}, but got {actual}");
     }
 }
+
+internal sealed record Month(int Invoice);
+
+internal sealed record Invoice(int Number);
 
 internal sealed class FakeTopic<T> : ITopic<T>
 {
