@@ -37,7 +37,10 @@ internal sealed partial record JobType(string ShortName, string[] Names, string?
 
     /// <summary>Returns null for a job that names no type.</summary>
     public static JobType? Read(Message job) => job.FindHeader(ShortNameHeader) is { } name
-        ? new(name, job.FindHeader(NamesHeader)?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [], job.FindHeader(AssemblyHeader))
+        ? new(
+            name,
+            job.FindHeader(NamesHeader)?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [],
+            job.FindHeader(AssemblyHeader))
         : null;
 
     public OutgoingMessage AddTo(OutgoingMessage job) => job.WithHeaders(

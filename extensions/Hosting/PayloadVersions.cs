@@ -51,7 +51,8 @@ internal sealed class PayloadVersions
             return new PayloadVersions(earlier, converted, json)
                 .Compare(stored.RootElement, converted, JsonSerializer.SerializeToElement(job, json), "") != Difference.Conflict;
         }
-        catch (Exception error) when (error is JsonException or ArgumentException or NotSupportedException or InvalidOperationException)
+        catch (Exception error)
+            when (error is JsonException or ArgumentException or NotSupportedException or InvalidOperationException)
         {
             return false;
         }

@@ -104,7 +104,8 @@ async Task RunJobsAsync()
         .AddWiberWorker<Month>("billing", async (job, context, stop) =>
         {
             JobStarter starter = context.Get<JobStarter>();
-            await starter.StartChildrenAsync("billing", context.Message.JobName!, [new Invoice(job.Invoice)], id: each => $"{each.Number}");
+            await starter.StartChildrenAsync(
+                "billing", context.Message.JobName!, [new Invoice(job.Invoice)], id: each => $"{each.Number}");
             await starter.StartAfterAsync("billing", context.Message.JobName!, "summary", default);
         });
     using IHost host = builder.Build();

@@ -130,7 +130,8 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
 
         // The earlier version had this property, and a key is not a property.
         await Assert.ThrowsAsync<WiberApiException>(() => Start(current with { Note = "urgent" }));
-        await Assert.ThrowsAsync<WiberApiException>(() => Start(current with { Extras = new(current.Extras) { ["b"] = new(3, null) } }));
+        await Assert.ThrowsAsync<WiberApiException>(
+            () => Start(current with { Extras = new(current.Extras) { ["b"] = new(3, null) } }));
     }
 
     [Fact]
@@ -289,8 +290,8 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
         string type, string? otherAssembly, string payload, bool isCopy)
     {
         Timing = new() { SharedGrace = TimeSpan.Zero };
-        await StartAsync(
-            wiber => Declare(wiber).AddWiberWorker<Consumer.Order>(Queue, RecordAsync).AddWiberWorker<ShipOrder.Command>(Queue, RecordAsync));
+        await StartAsync(wiber => Declare(wiber)
+            .AddWiberWorker<Consumer.Order>(Queue, RecordAsync).AddWiberWorker<ShipOrder.Command>(Queue, RecordAsync));
         var sent = new JobType(type.Split('.')[^1], [type], otherAssembly ?? JobType.Of(typeof(Consumer.Order)).Assembly);
 
         QueueJob job = await RunAsync(sent.AddTo(payload));
