@@ -117,6 +117,7 @@ internal static class HandlerList
     private static void OnTermination(PosixSignalContext signal)
     {
         signal.Cancel |= ForegroundWorker.IsActive;
+        ForcedExit.Enable();
         Array.ForEach(EntriesOf(session: null), each => each.Run.Interrupt());
         RemoveAll(session: null);
     }

@@ -104,12 +104,6 @@ internal sealed class HandlerRunspace : IDisposable
         return reason;
     }
 
-    /// <summary>
-    /// Begins to close a stuck runspace, from any thread. At its exit, PowerShell would close an open one itself, and wait for it.
-    /// </summary>
-    public void Abandon() =>
-        _ = Task.Factory.StartNew(_runspace.Close, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-
     public void Dispose()
     {
         _exitCode.Dispose();

@@ -120,7 +120,7 @@ internal sealed class HandlerSource
     private static void WriteValue(BinaryWriter writer, object? value)
     {
         var block = Argument.Base(value) as ScriptBlock;
-        writer.WriteOptional(block is null ? PSSerializer.Serialize(value) : null);
+        writer.WriteOptional(block is null ? CopiedValue.Serialize(value) : null);
         if (block is not null)
         {
             WriteBlock(writer, block);
@@ -128,7 +128,7 @@ internal sealed class HandlerSource
     }
 
     private static object? ReadValue(BinaryReader reader) =>
-        reader.ReadOptional() is { } xml ? PSSerializer.Deserialize(xml) : ReadBlock(reader);
+        reader.ReadOptional() is { } xml ? CopiedValue.Deserialize(xml) : ReadBlock(reader);
 
     /// <summary>
     /// An inherited <c>$_</c> is null in a <c>process</c> block, and after a <c>switch</c> or <c>catch</c>, which restore only the

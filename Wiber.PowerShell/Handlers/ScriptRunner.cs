@@ -42,13 +42,10 @@ internal sealed class ScriptRunner : IDisposable
         await running.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!running.IsCompleted)
         {
+            ForcedExit.Enable();
             await attempt.Stop().WaitAsync(ProcessTree.Notice + StopTimeout, CancellationToken.None)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await running.WaitAsync(StopTimeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!running.IsCompleted)
-            {
-                _runspace?.Abandon();
-            }
         }
     }
 

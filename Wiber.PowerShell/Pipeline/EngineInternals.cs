@@ -53,6 +53,8 @@ internal static class EngineInternals
     private static readonly MemberInfo? GlobalScope = Find(Core + "SessionStateInternal", "GlobalScope", Handlers);
     private static readonly MemberInfo? Variables = Find(Core + "SessionStateScope", "Variables", Handlers);
     private static readonly MemberInfo? TaskName = Find(Core + "PSTasks.PSTaskBase", "RunspaceName", Handlers);
+    private static readonly MemberInfo? Primary = Find(Core + "Runspaces.Runspace", "PrimaryRunspace", Handlers);
+    private static readonly MemberInfo? AllRunspaces = Find(Core + "Runspaces.Runspace", "RunspaceList", Handlers);
     private static readonly MemberInfo? NoProcess =
         Find("ProcessResources, " + Management, "CannotStarttheProcess", ChildProcesses.AreListed ? default : Handlers);
 
@@ -61,6 +63,12 @@ internal static class EngineInternals
 
     /// <summary>The current scope of the calling thread's runspace. Its SessionStateProxy rejects calls while a script runs.</summary>
     public static SessionState CurrentSession => (SessionState)Read(Runspace.DefaultRunspace, Context, State)!;
+
+    /// <summary>The runspace with which pwsh ends, or null in another host.</summary>
+    public static Runspace? PrimaryRunspace => (Runspace?)((PropertyInfo)Primary!).GetValue(null);
+
+    /// <summary>All runspaces of this process.</summary>
+    public static IEnumerable<Runspace> Runspaces => (IEnumerable<Runspace>)((PropertyInfo)AllRunspaces!).GetValue(null)!;
 
     /// <summary>The global variables of the calling thread's runspace if it belongs to ForEach-Object -Parallel, otherwise null.</summary>
     public static IDictionary? ParallelGlobals =>

@@ -102,19 +102,37 @@ Describe 'A script file' {
         { Register-Script typed.ps1 '' @{ Culture = 'german'; ErrorAction = 'Stop' } } | Should -Throw '*-Culture german is not*'
     }
 
-    It 'leaves a first argument to PowerShell if its parameter sets have different types' {
-        Set-Content job.ps1 {
-            param([Parameter(Position = 0, ParameterSetName = 'Id')] [int] $Id, [Parameter(Position = 0, ParameterSetName = 'Name')] [string] $Name)
-            $PSBoundParameters.GetEnumerator() | ForEach-Object { "$($_.Key)=$($_.Value)" }
-        }.ToString()
-        Register-Script job.ps1 en-US
-        Start-WiberJob $queue 'Smith, John' | Get-Outcome | Should -Be 'Name=Smith, John'
+    It 'reads a first argument for the parameter set that PowerShell chooses, among <Types> under <Worker>' -ForEach @(
+        @{ Worker = 'en-US'; Types = 'int or string'; Cells = 'Smith, John|Second=Smith, John', '19,99|Second=19,99' }
+        @{ Worker = 'de-DE'; Types = 'decimal or string[]'; Default = 'First'; Cells = , '19,99|Second=19,99' }
+        @{ Worker = 'de-DE'; Types = 'decimal or datetime'; Default = 'First'; Cells = '19,99|First=19.99', '1.234|First=1.234!' }
+        @{ Worker = 'de-DE'; Types = 'int or datetime'; Default = 'Second'; Cells = , '04.03.2026|Second=03/04/2026*' }
+        @{ Worker = 'en-US'; Types = 'decimal or datetime'; Default = 'First'; Cells = , '19,99|failed: First ''19,99''*' }
+        @{ Worker = 'de-DE'; Types = 'decimal or IO.FileInfo'; Cells = , '19,99|failed: *different values for -First and -Second*' }
+    ) {
+        $first, $second = $Types -split ' or '
+        Set-Content job.ps1 @"
+[CmdletBinding($($Default ? "DefaultParameterSetName = '$Default'" : ''))]
+param([Parameter(Position = 0, ParameterSetName = 'First')] [$first] `$First, [Parameter(Position = 0, ParameterSetName = 'Second')] [$second] `$Second)
+"`$(`$PSBoundParameters.Keys)=`$(`$PSBoundParameters.Values.ForEach{ `$_ })"
+"@
+        Register-Script job.ps1 $Worker
+        foreach ($case in $Cells) {
+            $cell, $expected = $case.Split('|')
+            Start-WiberJob $queue $cell | Get-Outcome | Should -BeLike $expected
+        }
+    }
+
+    It 'reads a first argument for the parameter that receives the remaining arguments' {
+        Set-Content job.ps1 '[CmdletBinding(PositionalBinding = $false)] param([Parameter(ValueFromRemainingArguments)] [decimal[]] $Prices) "$Prices"'
+        Register-Script job.ps1 de-DE
+        Start-WiberJob $queue '19,99' | Get-Outcome | Should -Be '19.99'
     }
 
     It 'runs for text that begins with a dash, but not with a parameter' {
         Set-Content job.ps1 'param($Pem, $Endpoint) $Pem'
         Register-Script job.ps1 ''
-        $texts = "-----BEGIN KEY-----`nYQ==`n-----END KEY-----", '-c 3 host', '-w 5 -e host', '--endpoint host'
+        $texts = "-----BEGIN KEY-----`nYQ==`n-----END KEY-----", '-c 3 host', '-w 5 -e host', '--verbose host', '---Pem'
         $texts | Start-WiberJob $queue | Get-Outcome | Should -Be $texts
         Start-WiberJob $queue '-x -Endpoint a' | Get-Outcome -Warning 'including -Endpoint' | Should -Be '-x -Endpoint a!'
     }
@@ -122,10 +140,11 @@ Describe 'A script file' {
     It 'does not run for an argument line' {
         Set-Content job.ps1 '[CmdletBinding(SupportsShouldProcess)] param([string] $Reason, [Alias("Test")] [switch] $DryRun) $Reason'
         Register-Script job.ps1 ''
-        $lines = '-Reason trial -DryRun', ' -dry', "`u{2013}Test:`$true", '-NoProfile -File "C:\job.ps1" -DryRun', '-WhatIf', @('-Reason', 'trial')
+        $lines = '-Reason trial -DryRun', ' -dry', "`u{2013}Test:`$true", '-NoProfile -File "C:\job.ps1" -DryRun', '-WhatIf', @('-Reason', 'trial'),
+            '--DryRun', '--reason=trial --dry-run', '-File job.ps1 --dry'
         $lines | Start-WiberJob $queue | Get-Outcome | Should -BeLike 'failed: the payload is an argument line*hashtable*'
-        'trial -DryRun', '-5', '- a dry-run', 'a -d' | Start-WiberJob $queue | Get-Outcome -Warning 'including -DryRun' |
-            Should -Be 'trial -DryRun!', '-5', '- a dry-run', 'a -d'
+        'trial -DryRun', 'trial --DryRun', 'trial --dry-run', '-5', '- a dry-run', 'a -d' | Start-WiberJob $queue |
+            Get-Outcome -Warning 'including -DryRun' | Should -Be 'trial -DryRun!', 'trial --DryRun!', 'trial --dry-run!', '-5', '- a dry-run', 'a -d'
     }
 
     It 'reports a column that nearly matches, and lists the columns if none does' {

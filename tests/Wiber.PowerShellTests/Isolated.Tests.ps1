@@ -57,6 +57,22 @@ Describe 'An isolated handler' {
         { Register-WiberHandler $queue -Isolated { $using:table } -ErrorAction Stop } | Should -Throw '$using:table contains a script block*'
     }
 
+    It 'keeps the type and value of a date in a variable, however it is held' {
+        class Shift { [timeonly] $Start }
+        $zoned, $day, $time = [datetimeoffset] '2026-03-04T01:02:03.1234567+05:30', [dateonly] '2026-03-04', [timeonly] '13:14:15.5'
+        $utc = $zoned.UtcDateTime
+        $held = [ordered] @{ List = @([pscustomobject] @{ At = $zoned }); Shift = [Shift] @{ Start = $time }; Holidays = @{ $day = $day }
+            Queue = [Collections.Queue] @($day, 1); Stack = [Collections.Stack] @(1, $time) }
+        $held.Self = $held
+        $null = Register-WiberHandler $queue -Isolated {
+            $copy = $using:held
+            $using:zoned, $using:day, $using:time, $using:utc, $copy.List[0].At, $copy.Shift.Start, $copy.Holidays[$using:day],
+                $copy.Queue.Peek(), $copy.Stack.Peek() | ForEach-Object { "$($_.GetType()) $($_.ToString('o'))" }
+        }
+        Start-WiberJob $queue x | Receive-WiberJob -Wait -Timeout 120 |
+            Should -Be ($zoned, $day, $time, $utc, $zoned, $time, $day, $day, $time).ForEach{ "$($_.GetType()) $($_.ToString('o'))" }
+    }
+
     It 'fails only the job whose process ends early, and keeps its output' {
         Set-Content job.ps1 'param($Code) [pscustomobject] @{ Code = $Code }; [Console]::WriteLine("console"); Invoke-Expression $Code'
         $null = Register-WiberHandler $queue -FilePath job.ps1 -Isolated -Parallel 2
@@ -144,8 +160,12 @@ Describe 'An isolated handler' {
         (Get-WiberHandler).Warnings.Text | Should -Be "$after"
     }
 
-    It 'is not needed for a worker to exit during a stuck .NET call' {
-        $block = '{ [IO.File]::WriteAllText($using:file, 1); [Threading.Thread]::Sleep(600000) }'
+    It 'is not needed for a worker to exit during a stuck .NET call in <Place>' -ForEach @(
+        @{ Place = 'its block'; Call = '& STUCK' }
+        @{ Place = 'ForEach-Object -Parallel'; Call = '1 | ForEach-Object -Parallel STUCK' }
+        @{ Place = 'a thread job'; Call = 'Start-ThreadJob STUCK | Wait-Job' }
+    ) {
+        $block = "{ $Call }".Replace('STUCK', '{ [IO.File]::WriteAllText($using:file, 1); [Threading.Thread]::Sleep(600000) }')
         $null = Start-WiberJob $queue x
         $worker = Start-ThreadJob {
             Import-Module (Join-Path $using:PSScriptRoot 'Scenario.psm1')

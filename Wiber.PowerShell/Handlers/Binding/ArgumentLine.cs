@@ -35,6 +35,11 @@ internal static class ArgumentLine
             name is { Length: > 0 } && Array.Exists(own, each => each.StartsWith(name, StringComparison.OrdinalIgnoreCase));
     }
 
-    private static string? NameOf(string word) =>
-        word.Trim('"', '\'') is [var dash, .. var rest] && Dashes.Contains(dash) ? rest.Split(':', '=')[0] : null;
+    /// <summary>pwsh -File also accepts two dashes, and people who type them may write DryRun as dry-run.</summary>
+    private static string? NameOf(string word)
+    {
+        string option = word.Trim('"', '\'');
+        string name = option.TrimStart(Dashes);
+        return option.Length - name.Length is 1 or 2 ? name.Split(':', '=')[0].Replace("-", "", StringComparison.Ordinal) : null;
+    }
 }

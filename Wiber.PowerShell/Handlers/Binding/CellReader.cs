@@ -26,6 +26,10 @@ internal sealed class CellReader(CultureInfo? specified)
 
     public List<string> Warnings { get; } = [];
 
+    /// <summary>Returns the type of the items of an array or a generic collection, or null.</summary>
+    public static Type? FindElement(Type type) =>
+        type.GenericTypeArguments is [var argument] && type.IsAssignableTo(typeof(IEnumerable)) ? argument : type.GetElementType();
+
     /// <summary>Returns the value to bind. PowerShell converts it, and rejects it if it does not fit.</summary>
     /// <param name="name">The cell's column.</param>
     /// <param name="value">The cell.</param>
@@ -33,9 +37,7 @@ internal sealed class CellReader(CultureInfo? specified)
     /// <exception cref="MessageFailedException">The cell is not a number, but PowerShell might convert it to one.</exception>
     public object? Read(string name, object? value, Type type)
     {
-        Type? element = type.GenericTypeArguments is [var argument] && type.IsAssignableTo(typeof(IEnumerable))
-            ? argument
-            : type.GetElementType();
+        Type? element = FindElement(type);
         if (element is not null && value is object?[] items)
         {
             return Array.ConvertAll(items, item => Read(name, item, element));

@@ -92,13 +92,7 @@ internal sealed class ScriptFile
                 $"the payload is an argument line, whose -{named} cannot reach {Name}, which did not run; {Remedy}");
         }
 
-        // Each parameter set has its own first parameter, and PowerShell chooses among their types by the value.
-        ParameterMetadata[]? first = script.Parameters.Values
-            .SelectMany(parameter => parameter.ParameterSets.Values, (parameter, set) => (Parameter: parameter, set.Position))
-            .Where(each => each.Position >= 0)
-            .GroupBy(each => each.Position, each => each.Parameter)
-            .MinBy(group => group.Key)?.DistinctBy(parameter => parameter.ParameterType).ToArray();
-        shell.AddArgument(first is [var only] ? cells.Read(only.Name, payload, only.ParameterType) : payload);
+        shell.AddArgument(FirstArgument.Read(script, payload, cells));
         return named is null
             ? null
             : $"{Name} receives the whole payload as its first argument, including -{named}. To set that parameter, {Remedy}.";
