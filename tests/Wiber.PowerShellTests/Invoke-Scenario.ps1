@@ -82,9 +82,9 @@ $names = $Only ? [Collections.Generic.HashSet[string]] [string[]] (Get-Content $
 # The second pass repeats the scenarios that have the tag Isolated. WIBER_ISOLATED=all adds the others of their files, except for those
 # that need a shared process, or that start their handlers in another session.
 function Test-Isolated {
-    param([object] $Test)
+    param([object] $Test, [object] $Block)
     $Test.Tag -contains 'Isolated' -or ($env:WIBER_ISOLATED -eq 'all' -and
-        @($Test.Tag; $Test.Block.Tag) -notcontains 'InProcess' -and "$($Test.ScriptBlock)" -notmatch 'Invoke-PowerShell|Start-Pipeline')
+        @($Test.Tag; $Block.Tag) -notcontains 'InProcess' -and "$($Test.ScriptBlock)" -notmatch 'Invoke-PowerShell|Start-Pipeline')
 }
 
 # Pester chooses by line, and the rows of a scenario's data share one: those that are not wanted are taken away when it has found them all.
@@ -98,7 +98,7 @@ $choose = {
             if ($item.ItemType -ne 'Test') {
                 Select-Scenario $item "${name}: "
             }
-            elseif (($Only -and -not $names.Contains($name)) -or ($passPrefix -and -not (Test-Isolated $item))) {
+            elseif (($Only -and -not $names.Contains($name)) -or ($passPrefix -and -not (Test-Isolated $item $Block))) {
                 $null = $Block.Tests.Remove($item)
                 $null = $Block.Order.Remove($item)
             }

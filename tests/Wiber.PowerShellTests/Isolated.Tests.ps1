@@ -123,11 +123,13 @@ Describe 'An isolated handler' {
         Wait-Exit $ids
     }
 
-    It 'loses its processes when its worker is killed' -Skip:$IsWindows {
+    It 'loses its processes and sockets when its worker is killed' -Skip:$IsWindows {
         $null = Start-WiberJob $queue x
-        Invoke-PowerShell "$connect `$worker = `$PID; Register-WiberHandler $queue -Isolated -Wait {
+        $temp = New-Item "$TestDrive/t" -ItemType Directory
+        Invoke-PowerShell "$connect `$env:TMPDIR = '$temp'; `$worker = `$PID; Register-WiberHandler $queue -Isolated -Wait {
             sh -c 'sleep 600 & echo `$PPID `$! > $queue; kill -KILL `$0; wait' `$using:worker }" 2>$null
         Wait-Exit (-split (Get-Content $queue))
+        Get-ChildItem $temp -Filter wiber-* | Should -BeNullOrEmpty
     }
 
     It 'finishes its job after a signal to the process group of its worker' -Skip:(-not $IsLinux) {

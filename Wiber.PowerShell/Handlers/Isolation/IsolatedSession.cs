@@ -21,6 +21,11 @@ internal sealed class IsolatedSession : IDisposable
         _pipe = new NamedPipeClientStream(".", pipeName, PipeDirection.InOut, IsolatedAttempt.DuplexOptions);
         _pipe.Connect(IsolatedAttempt.StartTimeout);
         _reader = new BinaryReader(_pipe);
+        if (!OperatingSystem.IsWindows())
+        {
+            // A killed worker would leave the socket's file.
+            File.Delete(pipeName);
+        }
     }
 
     /// <summary>Runs the attempt, and ends the process.</summary>
