@@ -323,7 +323,7 @@ Describe 'A job' {
         { Stop-WiberJob single -Id id5 -ErrorAction Stop } | Should -Throw -ErrorId 'UnknownMessage*'
     }
 
-    It 'is listed once, even if the pipeline retries it and it dies again' {
+    It 'is listed once, even if the pipeline retries it and it dies again' -Tag InProcess {
         1..1001 | Send-WiberMessage doomed
         Register-WiberHandler doomed -Queue doomed -Attempts 1 { throw } | Wait-WiberConsumerGroup -Timeout 2m
         $listed = Get-WiberJob doomed -State Dead | ForEach-Object {
