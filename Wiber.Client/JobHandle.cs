@@ -57,6 +57,11 @@ public sealed class JobHandle
         return (await new JobStatusReader(Client, Queue).ReadOutputsAsync([job], cancellationToken).ConfigureAwait(false))[0];
     }
 
+    /// <summary>Yields the lines that the job prints until it has ended, as <see cref="WiberClient.FollowJobAsync"/> does.</summary>
+    /// <exception cref="WiberApiException">A request was rejected, or the first one timed out.</exception>
+    public IAsyncEnumerable<JobLine> FollowAsync(CancellationToken cancellationToken = default) =>
+        Client.FollowJobAsync(Queue, ToRange(), cancellationToken);
+
     /// <summary>Cancels the job, and returns its state afterward.</summary>
     /// <exception cref="WiberApiException">A request was rejected or timed out.</exception>
     public async Task<QueueJob> CancelAsync(CancellationToken cancellationToken = default) =>

@@ -30,6 +30,7 @@
         'Get-WiberLog'
         'Get-WiberMessage'
         'Get-WiberNode'
+        'Get-WiberQueueHistory'
         'Get-WiberQuota'
         'Get-WiberSchedule'
         'Get-WiberService'

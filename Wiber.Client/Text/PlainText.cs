@@ -14,6 +14,13 @@ internal static partial class PlainText
     public static IEnumerable<string> SplitLines(string text) =>
         Of(text).Split('\n').Select(line => line.TrimEnd()).Where(line => line.Length > 0).Select(line => line[(line.LastIndexOf('\r') + 1)..]);
 
+    /// <summary>Like <see cref="SplitLines"/> for one line, which may be blank.</summary>
+    public static string OfLine(string line)
+    {
+        string plain = Of(line).TrimEnd('\r');
+        return plain[(plain.LastIndexOf('\r') + 1)..];
+    }
+
     /// <summary>CSI, OSC, and the selection of a character set.</summary>
     [GeneratedRegex(@"\e(\[[0-?]*[ -/]*[@-~]|\][^\a\e\n]*(\a|\e\\)|[ -/]+[0-~])")]
     private static partial Regex EscapeSequence();

@@ -81,6 +81,7 @@ internal sealed class ClientRoutes(IServiceProvider services, RequestKinds kinds
         routes.MapPost("/v1/groups/{group}/limit", ToLeader(WithoutQuery(groups.HandleLimitAsync)));
         routes.MapGet("/v1/groups/{group}/jobs", jobs.HandleListAsync);
         routes.MapPost("/v1/groups/{group}/jobs/status", jobs.HandleStatusAsync);
+        routes.MapGet("/v1/groups/{group}/jobs/lines", ToLeader(services.Create<FollowEndpoint>().HandleAsync));
         routes.MapPost("/v1/groups/{group}/jobs/cancel", ToLeader(WithoutQuery(jobs.HandleCancelAsync)));
         routes.MapPost("/v1/groups/{group}/jobs/retry", ToLeader(WithoutQuery(jobs.HandleRetryAsync)));
         routes.MapPut("/v1/groups/{group}/members/{member}", ToLeader(WithoutQuery(members.HandleJoinAsync)));
@@ -93,6 +94,7 @@ internal sealed class ClientRoutes(IServiceProvider services, RequestKinds kinds
     {
         var publish = services.Create<PublishEndpoint>();
         var queues = services.Create<QueuesEndpoint>(publish);
+        routes.MapGet("/v1/queue-history", services.Create<QueueHistoryEndpoint>().HandleAsync);
         routes.MapGet("/v1/queues/{group}", ToLeader(WithoutQuery(queues.HandleDescribeAsync)));
         routes.MapPut("/v1/queues/{group}", ToLeader(queues.HandleDeclareAsync));
         routes.MapPatch("/v1/queues/{group}", ToLeader(WithoutQuery(queues.HandleAlterAsync)));

@@ -102,6 +102,9 @@ internal readonly record struct ClusterFeature(int Since, string Name = "")
     /// <summary>See <see cref="Commands.ClaimKind.Handover"/>.</summary>
     public static ClusterFeature Handovers => new(ClusterVersion.JobConditions, "handovers between tokens");
 
+    /// <summary>A queue counts its done and dead jobs per hour.</summary>
+    public static ClusterFeature QueueHistory => new(ClusterVersion.JobConditions);
+
     /// <summary>See <see cref="Model.TimeRewinds"/>.</summary>
     public static ClusterFeature TimeRewinds => new(ClusterVersion.JobRows, "timestamp rewinds");
 

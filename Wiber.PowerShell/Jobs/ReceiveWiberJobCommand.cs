@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Xml;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Client.Text;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -52,7 +53,14 @@ public sealed class ReceiveWiberJobCommand : JobCommand
     public SwitchParameter Wait { get; set; }
 
     /// <summary>
-    /// With -Wait, specifies how long to wait for each queue, in seconds or as a duration such as 90s or 2h. Otherwise, it overrides
+    /// Waits like -Wait, and shows each line on the host as the job writes it, one job after another. The lines are information
+    /// records, so the pipeline receives only the job's objects after it has ended.
+    /// </summary>
+    [Parameter]
+    public SwitchParameter Follow { get; set; }
+
+    /// <summary>
+    /// With -Wait or -Follow, specifies how long to wait for each queue, in seconds or as a duration such as 90s or 2h. Otherwise, it overrides
     /// -RequestTimeout. Default: no timeout.
     /// </summary>
     [Parameter]
@@ -61,7 +69,11 @@ public sealed class ReceiveWiberJobCommand : JobCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public new object? Timeout { get; set; }
 
-    internal override void Begin() => base.Timeout = Wait ? null : Timeout;
+    internal override void Begin()
+    {
+        Wait = Wait || Follow;
+        base.Timeout = Wait ? null : Timeout;
+    }
 
     internal override void ProcessInput()
     {
@@ -78,7 +90,9 @@ public sealed class ReceiveWiberJobCommand : JobCommand
 
     private protected override void Apply(ClusterConnection connection, JobControl control, JobRange[] jobs)
     {
-        IReadOnlyList<QueueJob>? states = Wait ? null : Await(token => ApplyAsync(connection, control, jobs, token));
+        IReadOnlyList<QueueJob>? states = Follow ? ShowLines(connection, control.Queue, jobs)
+            : Wait ? null
+            : Await(token => ApplyAsync(connection, control, jobs, token));
         foreach ((QueueJob job, JobOutput? output) in Enumerate(
             token =>
                 states is null ? control.ReceiveAsync(jobs, (TimeSpan?)Timeout, token) : control.AddOutputsAsync(states, token)))
@@ -87,11 +101,53 @@ public sealed class ReceiveWiberJobCommand : JobCommand
         }
     }
 
+    /// <summary>Returns the jobs after they have ended.</summary>
+    private List<QueueJob> ShowLines(ClusterConnection connection, string queue, JobRange[] jobs)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(StopToken);
+        limit.CancelAfter((TimeSpan?)Timeout ?? System.Threading.Timeout.InfiniteTimeSpan);
+        var ended = new List<QueueJob>();
+        try
+        {
+            foreach (JobRange job in jobs)
+            {
+                QueueJob? last = null;
+                foreach (JobLinePage page in Enumerate(_ => connection.Client.FollowPagesAsync(queue, job, limit.Token)))
+                {
+                    if (last is null && jobs.Length > 1)
+                    {
+                        Show($"[job {JobNames.Of(page.Job)}]");
+                    }
+
+                    last = page.Job;
+                    foreach (JobLine line in page.Lines)
+                    {
+                        Show(line.ToString());
+                    }
+                }
+
+                ended.Add(last!);
+            }
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested && !StopToken.IsCancellationRequested)
+        {
+            throw new JobTimeoutException($"the jobs of queue {queue} did not end within {((TimeSpan?)Timeout)?.TotalSeconds:0.###} s");
+        }
+
+        return ended;
+
+        void Show(string text) => WriteInformation(new HostInformationMessage { Message = TerminalText.EscapeLines(text) }, ["PSHOST"]);
+    }
+
     private void WriteJob(QueueJob state, WiberJob job, JobOutput? output)
     {
         if (output is null)
         {
-            Fail(Missing, JobControl.DescribeMissingOutput(state, "-KeepOutput"));
+            if (!Follow || state.Status != JobStatus.Done)
+            {
+                Fail(Missing, JobControl.DescribeMissingOutput(state, "-KeepOutput"));
+            }
+
             return;
         }
 
@@ -165,7 +221,12 @@ public sealed class ReceiveWiberJobCommand : JobCommand
                 // Programs also write notes to standard error, which must not end the wait under -ErrorAction Stop.
                 bool isNote = Wait && record.Kind == OutputKind.Error
                     && record.ToError(job).FullyQualifiedErrorId is "NativeCommandError" or "NativeCommandErrorMessage";
-                (isNote ? record with { Kind = OutputKind.Host } : record).Replay(job, this);
+
+                // The followed lines have shown all other records.
+                if (!Follow || (record.Kind is OutputKind.Success or OutputKind.Error or OutputKind.Advice && !isNote))
+                {
+                    (isNote ? record with { Kind = OutputKind.Host } : record).Replay(job, this);
+                }
             }
         }
         else

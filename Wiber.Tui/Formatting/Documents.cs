@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Backups;
 using Wiber.Client.Diagnostics;
 using Wiber.Client.Lifecycle;
@@ -234,6 +235,8 @@ internal sealed record RestoreDocument(string Node, string DataDirectory, Backup
 [JsonSerializable(typeof(RestoreDocument))]
 [JsonSerializable(typeof(ReclaimDocument))]
 [JsonSerializable(typeof(RestartDocument))]
+[JsonSerializable(typeof(JobLine))]
+[JsonSerializable(typeof(QueueHour))]
 [JsonSerializable(typeof(ClusterTimeDocument))]
 [JsonSerializable(typeof(ClusterTimeStatisticsDocument))]
 internal sealed partial class TuiJsonContext : JsonSerializerContext;

@@ -69,6 +69,10 @@ internal static class JsonLine
 
     public static string Of(Message message) => Write(message, Api.Message);
 
+    public static string Of(JobLine line) => Write(line, Tui.JobLine);
+
+    public static string Of(QueueHour hour) => Write(hour, Tui.QueueHour);
+
     public static string Of(TopicList topics) => Write(topics, Api.TopicList);
 
     public static string Of(TopicDescription topic) => Write(topic, Api.TopicDescription);

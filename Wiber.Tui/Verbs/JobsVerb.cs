@@ -136,18 +136,32 @@ internal static class JobsVerb
             shown in base64, but --output writes it unchanged to a file or a pipe.
             With --output --json, prints one line per job: {"job", "payloadBase64", "contentType", "truncated", "attempt"?}.
 
+            --follow prints the lines of one job until it has ended, across its attempts. Standard error gets the remarks on attempts
+            and missing lines. With --json, each line or remark is {"kind": "output", "gap" or "notice", "attempt", "text"}.
+
             Examples:
               wiber jobs show render intro
               wiber jobs show render --state dead --since 12h
               wiber jobs show render intro --output > report.txt
+              wiber jobs show render intro --follow
             """);
         var onlyOutput = new Option<bool>("--output")
         {
             Description = "Print only the output. Exit with 1 if it is missing or truncated, or if the job is not done.",
         };
+        var follow = new Option<bool>("--follow", "-f")
+        {
+            Description = "Print the output as the job writes it. Exit with 1 unless the job succeeds.",
+        };
         verb.Options.Add(onlyOutput);
+        verb.Options.Add(follow);
         Add(runner, parent, verb, needsSelection: true, async (context, client, queue, selection) =>
         {
+            if (context.Arguments.GetValue(follow))
+            {
+                return await JobFollowing.RunAsync(context, client, queue, selection);
+            }
+
             (bool hasMatch, bool isComplete) = (false, true);
             await foreach (QueueJob[] page in selection.ReadAsync(client, context, queue)
                 .SelectMany(page => page.GroupBy(job => job.Queue, (_, jobs) => jobs.ToArray())))

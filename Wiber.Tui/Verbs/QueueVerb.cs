@@ -28,7 +28,7 @@ internal static class QueueVerb
             [
                 QueueControlVerbs.CreateList(runner), CreateCreate(runner), CreateRun(runner), QueueStartVerb.Create(runner),
                 CreateShow(runner), CreateSet(runner), QueueControlVerbs.CreatePause(runner), QueueControlVerbs.CreateResume(runner),
-                QueueControlVerbs.CreateDelete(runner),
+                QueueControlVerbs.CreateDelete(runner), QueueHistoryVerb.Create(runner),
             ],
             verb.Subcommands.Add);
         return verb;

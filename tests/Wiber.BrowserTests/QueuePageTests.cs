@@ -3,6 +3,7 @@ using Microsoft.Playwright;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming;
 using Wiber.Testing.Jobs;
 using static Microsoft.Playwright.Assertions;
 
@@ -195,6 +196,37 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await page.GetByRole(AriaRole.Dialog).GetByText("Cancel jobs").ClickAsync();
 
         await Expect(page.Locator("#section-schedules .tile")).ToContainTextAsync(["cancelled Outcome", "4 Cancelled"]);
+        Assert.Empty(Browser.Complaints);
+    }
+
+    [BrowserFact]
+    public async Task An_open_job_shows_its_lines_as_text_while_it_runs_and_the_chart_counts_it()
+    {
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        var seen = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await Cluster.Client.CreateQueueAsync("reels");
+        await Cluster.Client.StartJobsAsync("reels", [OutgoingMessage.Text("scene") with { Id = "teaser" }]);
+        await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(Cluster.Client, "reels");
+        _ = worker.HandleAsync(
+            async (job, token) =>
+            {
+                job.WriteOutput("<b>first</b>");
+                await seen.Task.WaitAsync(token);
+                job.WriteOutput("last");
+                job.FailPermanently("no film");
+            },
+            deadline.Token);
+        IPage page = await Browser.OpenAsync("queues/reels");
+        await page.GetByRole(AriaRole.Button, new() { Name = "teaser" }).ClickAsync();
+
+        await Expect(page.GetByLabel("Output")).ToHaveTextAsync("<b>first</b>");
+        seen.SetResult();
+        await Expect(page.GetByLabel("Output")).ToContainTextAsync("<b>first</b> last");
+        await page.Keyboard.PressAsync("Escape");
+        await page.GetByRole(AriaRole.Combobox, new() { Name = "Period of the chart" }).SelectOptionAsync("30 days");
+        await page.GetByRole(AriaRole.Img, new() { Name = "Jobs per hour: done 0, dead 1" }).WaitForAsync();
+        await AxeCheck.PassOnDeskAndPhoneAsync(page, "a queue's chart");
+        await deadline.CancelAsync();
         Assert.Empty(Browser.Complaints);
     }
 

@@ -103,6 +103,52 @@ public sealed class DeclaredQueueTests(ThreeStrictNodes shared) : IClassFixture<
         _ = await Record.ExceptionAsync(() => doomed.CloseAsync(TimeSpan.Zero).AsTask());
     }
 
+    [UnixFact("needs sh and env")]
+    public async Task Following_marks_the_gap_of_a_killed_worker_and_repeats_no_line_after_a_killed_leader()
+    {
+        const string Count = "i=0; while [ ! -e stop ]; do i=$((i+1)); echo $name $i; sleep 0.05; done; printf \"$name end $i\"";
+        using var deadline = new CancellationTokenSource(Deadline);
+        await SucceedAsync("queue create followed");
+        await SucceedAsync("queue start followed job --id long");
+        string leader = await _cluster.WaitForLeaderAsync();
+        Process doomed = StartWorker("followed --session-timeout 20s", $"name=a; {Count}");
+        var lines = new List<JobLine>();
+        Task<ProgramRun> cli = RunAsync("jobs show followed long --follow");
+
+        await foreach (JobLine line in Client.FollowJobAsync("followed", new() { Topic = "followed", Partition = 0, Offset = 0 }, deadline.Token))
+        {
+            lines.Add(line);
+            if (lines.Count == 20)
+            {
+                await _cluster.Node(leader).KillAsync(deadline.Token);
+            }
+            else if (line.Text == "a 200")
+            {
+                doomed.Kill(entireProcessTree: true);
+                StartWorker("followed", $"name=b; {Count}");
+            }
+            else if (line.Text == "b 20")
+            {
+                await File.WriteAllTextAsync(Path.Combine(_folder, "stop"), "", deadline.Token);
+            }
+        }
+
+        string[] texts = [.. lines.Select(line => line.ToString())];
+        string[] Expect(string name) =>
+            [.. texts.Where(text => text[0] == name[0] && char.IsDigit(text[2])).Select((_, i) => $"{name} {i + 1}")];
+        (string[] first, string[] second) = (Expect("a"), Expect("b"));
+        Assert.Equal(
+            [.. first, "[any further lines of this attempt are missing]", "[the worker was lost]", "[attempt 1]", .. second, $"b end {second.Length}"],
+            texts);
+        ProgramRun run = await cli;
+        Assert.Equal((0, string.Concat(lines.Where(line => line.Kind == "output").Select(line => $"{line}\n"))), (run.ExitCode, run.Output));
+        Assert.Contains("[any further lines of this attempt are missing]", run.Errors, StringComparison.Ordinal);
+
+        await _cluster.KillAllAsync();
+        await _cluster.StartAllAsync();
+        Assert.Matches(@"\d +1 +0\n", (await RunAsync("queue history followed")).Output);
+    }
+
     [Fact]
     public async Task A_permanent_failure_is_reported_to_the_next_leader()
     {

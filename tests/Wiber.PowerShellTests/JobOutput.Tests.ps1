@@ -240,6 +240,21 @@ Describe 'The record of a job' {
         Get-WiberJob kept -Before 1h | Should -BeNullOrEmpty
     }
 
+    It 'is followed on the host while it runs, and returns only its objects' -Tag Isolated {
+        $seen = Join-Path $TestDrive "$(New-Guid)"
+        $sent = Send-WiberMessage kept "Write-Warning waiting; while (-not (Test-Path '$seen')) { Start-Sleep -Milliseconds 50 }; 42" -PassThru
+        $all = $sent | Receive-WiberJob kept -Follow -Timeout 60 -ErrorAction Stop *>&1 | ForEach-Object { Set-Content $seen ''; $_ }
+        $all | ForEach-Object { "$($_.GetType().Name) $_" } |
+            Should -BeExactly 'InformationRecord WARNING: waiting', 'InformationRecord 42', 'Int32 42'
+        (Get-WiberQueueHistory kept | Measure-Object Done -Sum).Sum | Should -Be (Get-WiberJob kept -State Done).Count
+    }
+
+    It 'is followed until the timeout' {
+        $sent = Send-WiberMessage plain 'Start-Sleep 600' -PassThru
+        try { { $sent | Receive-WiberJob plain -Follow -Timeout 1 -ErrorAction Stop } | Should -Throw '*did not end within 1 s*' }
+        finally { $null = $sent | Stop-WiberJob plain -PassThru | Wait-WiberJob -Timeout 60 }
+    }
+
     It 'shows the progress of a running job' -Tag Isolated {
         $sent = Send-WiberMessage plain 'Write-Progress Copying a.txt -PercentComplete 40; Start-Sleep 600' -PassThru
         try { Wait-Until { ($sent | Get-WiberJob plain).Progress -eq '40% Copying: a.txt' } -For 'the progress' }

@@ -83,6 +83,10 @@ public sealed record GroupAssignment
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public QueuePolicy? Policy { get; init; }
 
+    /// <summary>Gets the jobs of the queue that clients follow, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<FollowedJob>? Followed { get; init; }
+
     /// <summary>Gets a warning if this join has created a queue that will run existing messages, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Warning { get; init; }

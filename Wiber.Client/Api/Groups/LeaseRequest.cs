@@ -64,6 +64,10 @@ public sealed record LeaseRequest
     /// <inheritdoc cref="GroupAttempt.DeadTopic"/>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? DeadTopic { get; init; }
+
+    /// <summary>Gets lines of a job in <see cref="GroupAssignment.Followed"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public PrintedLines? Printed { get; init; }
 }
 
 /// <summary>Identifies jobs at consecutive offsets of a partition.</summary>

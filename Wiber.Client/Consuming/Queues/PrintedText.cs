@@ -10,17 +10,19 @@ namespace Wiber.Client.Consuming.Queues;
 internal sealed class PrintedText(bool keepsStart)
 {
     private const int TraceCharsMax = 64 * 1024;
+    private const int TailCharsMax = 2_000;
 
-    private readonly LastText _end = new();
     private readonly StringBuilder _start = new();
     private bool _isTruncated;
 
+    public LineTail End { get; } = new();
+
     /// <summary>The last lines, without colors and blank lines.</summary>
-    public string Tail => string.Join('\n', PlainText.SplitLines(_end.ToString()));
+    public string Tail => string.Join('\n', PlainText.SplitLines(End.TakeEnd(TailCharsMax)));
 
     public void Add(ReadOnlySpan<char> text)
     {
-        _end.Add(text);
+        End.Add(text);
         if (keepsStart)
         {
             lock (_start)

@@ -34,6 +34,15 @@ internal sealed class ProgressReporter(QueueSession session)
         }
     }
 
+    /// <summary>The running jobs that have printed.</summary>
+    public RunningJob[] List()
+    {
+        lock (_jobs)
+        {
+            return [.. _jobs];
+        }
+    }
+
     private async Task ReportAsync()
     {
         while (!session.Ended.IsCancellationRequested)

@@ -78,6 +78,7 @@ internal sealed class QueueSession
         Results = new JobReporter(this, stalls, options.BeforeCommit);
         Records = new JobRecorder(this, stalls, buffer, options);
         Progress = new ProgressReporter(this);
+        Followed = new FollowedJobs(this);
         Completion = RunAsync();
     }
 
@@ -97,6 +98,8 @@ internal sealed class QueueSession
     public JobRecorder Records { get; }
 
     public ProgressReporter Progress { get; }
+
+    public FollowedJobs Followed { get; }
 
     public JobCancellations Cancellations { get; } = new();
 
@@ -161,7 +164,7 @@ internal sealed class QueueSession
         return response;
     }
 
-    /// <summary>Makes a flush wait for the report of a failure that no caller awaits.</summary>
+    /// <summary>Makes a flush wait for a report that no caller awaits, such as a failure.</summary>
     public void IncludeInFlush(Task failure)
     {
         lock (_failures)

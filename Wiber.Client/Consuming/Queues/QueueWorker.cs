@@ -39,6 +39,7 @@ internal sealed class QueueWorker(
 
         _session!.Policy = assignment.Policy;
         _session.Cancellations.Update(assignment.Cancelled);
+        _session.Followed.Update(assignment.Followed);
     }
 
     /// <summary>Discards the unsent results and cancels the running jobs, which other workers now receive.</summary>

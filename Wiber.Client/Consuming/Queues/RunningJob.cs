@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
@@ -15,7 +16,8 @@ internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
 
     private PrintedText? _printed;
     private volatile string? _progress;
-    private volatile bool _hasEnded;
+    private volatile int _endCount;
+    private StrongBox<DateTimeOffset>? _startDate;
     private (OutgoingMessage Content, bool IsTruncated)? _output;
 
     public LeasedJob Job => job;
@@ -54,7 +56,7 @@ internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
     public string Progress => JobError.TakeStart(PlainText.SplitLines(_progress ?? Tail).LastOrDefault() ?? "", JobProgress.CharsMax);
 
     /// <summary>Whether the application has stopped processing the job.</summary>
-    public bool HasEnded => _hasEnded;
+    public bool HasEnded => _endCount > 0;
 
     public TimeSpan StopNotice => job.IsHeld || job.Session.Margin > ProcessTree.Notice ? ProcessTree.Notice : job.Session.Margin;
 
@@ -77,12 +79,13 @@ internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
     public void Print(ReadOnlySpan<char> text)
     {
         // Most short jobs print nothing, and pay for neither a buffer nor progress reports.
-        if (_printed is null && Interlocked.CompareExchange(ref _printed, new PrintedText(keepsOutput), null) is null)
+        bool isFirst = _printed is null && Interlocked.CompareExchange(ref _printed, new PrintedText(keepsOutput), null) is null;
+        _printed.Add(text);
+        if (isFirst)
         {
             job.Session.Progress.Add(this);
+            job.Session.Followed.NotePrinted(this);
         }
-
-        _printed.Add(text);
     }
 
     public void SetProgress(string? text)
@@ -97,10 +100,14 @@ internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
         _output = (output, isTruncated);
     }
 
-    /// <summary>Ends the progress reports.</summary>
+    /// <summary>Ends the progress reports, and the lines for followers.</summary>
     public void End()
     {
-        _hasEnded = true;
+        if (Interlocked.Increment(ref _endCount) == 1)
+        {
+            job.Session.Followed.NoteEnded(this);
+        }
+
         if (_printed is not null)
         {
             job.Session.Progress.Remove(this);
@@ -147,13 +154,41 @@ internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
             Attempt = new JobAttempt
             {
                 Number = job.Attempt,
-                StartedAt = job.Session.Time.GetUtcNow() - elapsed,
+                StartedAt = FindStartDate(),
                 DurationMs = (long)elapsed.TotalMilliseconds,
                 Host = Host,
                 ProcessId = Environment.ProcessId,
                 Failed = hasFailed,
             },
         };
+    }
+
+    /// <inheritdoc cref="LineTail.Read"/>
+    public PrintedLines ReadLines(long from, bool hasEnded)
+    {
+        (long first, string[] lines) = _printed?.End.Read(from, hasEnded) ?? (1, []);
+        return new PrintedLines
+        {
+            Job = job.ToRange(),
+            Lease = job.Lease,
+            Attempt = job.Attempt,
+            StartedAt = FindStartDate(),
+            First = first,
+            Lines = lines,
+            Ended = hasEnded,
+        };
+    }
+
+    /// <summary>It is computed once, because it matches the attempt's lines with its record.</summary>
+    private DateTimeOffset FindStartDate()
+    {
+        if (_startDate is null)
+        {
+            TimeProvider time = job.Session.Time;
+            Interlocked.CompareExchange(ref _startDate, new(time.GetUtcNow() - time.GetElapsedTime(StartedAt)), null);
+        }
+
+        return _startDate.Value;
     }
 
     /// <summary>The session would retry invalid output indefinitely.</summary>

@@ -8,6 +8,7 @@ using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
@@ -32,6 +33,7 @@ namespace Wiber.Node.Api.Groups;
 /// <param name="proposer">Brings changes into the log.</param>
 /// <param name="gate">Tells whether this node is behind.</param>
 /// <param name="sessions">Notes who was heard.</param>
+/// <param name="follows">The jobs whose lines the members of a queue must send.</param>
 /// <param name="stopping">Ends the waiting of members.</param>
 internal sealed class GroupMembersEndpoint(
     MessageBroker broker,
@@ -39,6 +41,7 @@ internal sealed class GroupMembersEndpoint(
     LogProposer proposer,
     ReadGate gate,
     GroupSessions sessions,
+    FollowTable follows,
     CancellationToken stopping)
 {
     private const int SessionTimeoutMsDefault = 10_000;
@@ -99,8 +102,7 @@ internal sealed class GroupMembersEndpoint(
         if (waitMs > 0)
         {
             // A member that waits lives; but not longer than it would be allowed to be silent.
-            await WaitAsync(
-                group, member, joinedAt, heartbeat.Generation, Math.Min(waitMs, known.Member.SessionTimeoutMs / 2), context.RequestAborted);
+            await WaitAsync(group, known, heartbeat.Generation, Math.Min(waitMs, known.Member.SessionTimeoutMs / 2), context.RequestAborted);
             leadership.Require(context.Request);
             sessions.NoteHeard(group, member);
         }
@@ -182,14 +184,14 @@ internal sealed class GroupMembersEndpoint(
         }
     }
 
-    private async Task WaitAsync(
-        string group, string member, LogIndex joinedAt, long generation, int waitMs, CancellationToken aborted)
+    private async Task WaitAsync(string group, MemberAssignment known, long generation, int waitMs, CancellationToken aborted)
     {
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);
+        CancellationToken followed = known.Mode.IsQueue ? follows.WatchQueue(group, known.Member) : default;
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping, followed);
         waiting.CancelAfter(waitMs);
         try
         {
-            await broker.Groups.WaitForAssignmentAsync(group, member, joinedAt, generation, waiting.Token);
+            await broker.Groups.WaitForAssignmentAsync(group, known.Member.Name, known.Member.JoinedAt, generation, waiting.Token);
         }
         catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
         {
@@ -216,13 +218,17 @@ internal sealed class GroupMembersEndpoint(
             : throw new ProblemException(GroupProblems.Of(GroupStatus.Fenced, group, member));
     }
 
-    private Task AnswerAsync(HttpContext context, string group, string member, LogIndex joinedAt, string? warning = null) =>
-        context.Response.WriteAsJsonAsync(
-            GroupDocuments.Of(group, Find(context.Request, group, member, joinedAt)) with
+    private Task AnswerAsync(HttpContext context, string group, string member, LogIndex joinedAt, string? warning = null)
+    {
+        MemberAssignment found = Find(context.Request, group, member, joinedAt);
+        return context.Response.WriteAsJsonAsync(
+            GroupDocuments.Of(group, found) with
             {
                 Policy = DeclaredQueues.FindWorkerPolicy(broker, Caller.Of(context.Request), group),
                 Warning = warning,
+                Followed = found.Mode.IsQueue ? follows.Announce(group, found.Member) : null,
             },
             WiberJsonContext.Default.GroupAssignment,
             cancellationToken: context.RequestAborted);
+    }
 }

@@ -35,7 +35,10 @@ internal sealed class AttemptReader(MessageBroker broker, Caller caller, string 
 
     /// <summary>The output of a job's last recorded attempt, or null.</summary>
     /// <exception cref="ProblemException">The caller may not read it, or it cannot be read now.</exception>
-    public JobOutput? FindOutput(string jobTopic, FoundJob job)
+    public JobOutput? FindOutput(string jobTopic, FoundJob job) => FindStored(jobTopic, job)?.Output;
+
+    /// <inheritdoc cref="FindOutput"/>
+    public StoredOutput? FindStored(string jobTopic, FoundJob job)
     {
         if (!HasRun(job) || JobOutput.FindTopicProblem(jobTopic) is not null)
         {
@@ -47,21 +50,25 @@ internal sealed class AttemptReader(MessageBroker broker, Caller caller, string 
         Record? record = FindRecord(topic, key) ?? ReadCurrent(topic, key);
 
         // Workers of 0.5.0 store the output of a successful job without its attempt.
-        return record is null || (record.Attempt?.IsObsolete(job.Status) ?? job.Status != JobStatus.Done) ? null : new JobOutput
-        {
-            Job = new JobRange
-            {
-                Topic = jobTopic,
-                TopicNumber = job.Id.Partition.Topic,
-                Partition = job.Id.Partition.Partition,
-                Offset = job.Id.Offset,
-            },
-            Payload = record.Payload,
-            ContentType = record.ContentType,
-            Truncated = record.IsTruncated,
-            Attempt = record.Attempt,
-        };
+        return record is null || (record.Attempt?.IsObsolete(job.Status) ?? job.Status != JobStatus.Done)
+            ? null
+            : new StoredOutput(ToOutput(jobTopic, job, record), record.Index);
     }
+
+    private static JobOutput ToOutput(string jobTopic, FoundJob job, Record record) => new()
+    {
+        Job = new JobRange
+        {
+            Topic = jobTopic,
+            TopicNumber = job.Id.Partition.Topic,
+            Partition = job.Id.Partition.Partition,
+            Offset = job.Id.Offset,
+        },
+        Payload = record.Payload,
+        ContentType = record.ContentType,
+        Truncated = record.IsTruncated,
+        Attempt = record.Attempt,
+    };
 
     /// <summary>A job that has not run can still have a record from before a reset of its queue.</summary>
     private static bool HasRun(FoundJob job) => job.Status is JobStatus.Done or JobStatus.Cancelled || job.State?.Attempts > 0;
@@ -116,8 +123,12 @@ internal sealed class AttemptReader(MessageBroker broker, Caller caller, string 
             JobAttempt.Parse(headers.GetValueOrDefault(JobAttempt.Header)),
             KeepsPayloads ? message.Payload.ToArray() : [],
             message.Has(MessageFields.ContentType) ? Encoding.UTF8.GetString(message.ContentType) : null,
-            headers.ContainsKey(JobOutput.TruncatedHeader));
+            headers.ContainsKey(JobOutput.TruncatedHeader),
+            (long)stored.Entry.Index.Value);
     }
 
-    private sealed record Record(JobAttempt? Attempt, byte[] Payload, string? ContentType, bool IsTruncated);
+    private sealed record Record(JobAttempt? Attempt, byte[] Payload, string? ContentType, bool IsTruncated, long Index);
 }
+
+/// <summary>A job's record. Its log index is between the lease of its attempt and the job's next lease.</summary>
+internal sealed record StoredOutput(JobOutput Output, long Index);

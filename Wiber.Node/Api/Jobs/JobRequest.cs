@@ -38,6 +38,7 @@ internal sealed class JobRequest
         Outputs = wanted.Output is { } output ? [.. wanted.Outputs ?? [], output] : wanted.Outputs ?? [];
         Validate(Outputs);
         Validate(wanted.Progress ?? []);
+        Validate(wanted.Printed);
         Retry = RetrySettings.OfQueue(policy, wanted.Attempts, wanted.PauseMs, wanted.PauseMsMax, wanted.DeadTopic);
         Poll = new ExchangeJobs(group, member, new LogIndex((ulong)wanted.JoinedAt), new LogIndex((ulong)wanted.After))
         {
@@ -146,6 +147,13 @@ internal sealed class JobRequest
         return texts;
     }
 
+    /// <summary>Returns the printed lines with their job, or null if the request has none of a job in the member's topics.</summary>
+    public (JobId Job, PrintedLines Lines)? ResolvePrinted(MessageBroker broker, Caller caller, IReadOnlyList<string> topics) =>
+        _wanted.Printed is { Job: var job } printed && topics.Contains(job.Topic)
+        && new GroupPartitions(broker, caller).Find(job.Topic, job.TopicNumber, job.Partition) is { } partition
+            ? (new JobId(partition, job.Offset), printed)
+            : null;
+
     /// <summary>Validates the ranges of a field, and counts their jobs.</summary>
     /// <exception cref="ProblemException">A range is not valid.</exception>
     public static long Count(IReadOnlyList<JobRange>? ranges, string field)
@@ -180,6 +188,20 @@ internal sealed class JobRequest
             GroupProblems.RequireRange(output.Attempt?.Number, "attempt.number", 1, int.MaxValue);
             GroupProblems.RequireRange(output.Attempt?.DurationMs, "attempt.durationMs", 0, JobAttempt.DurationMsMax);
             GroupProblems.RequireRange(output.Attempt?.Host.Length, "the length of attempt.host", 0, JobAttempt.HostCharsMax);
+        }
+    }
+
+    private void Validate(PrintedLines? printed)
+    {
+        if (printed is not null)
+        {
+            SmallBody.RequireNoNull(printed.Lines, "printed.lines", GroupProblems.Invalid);
+            GroupProblems.RequireRange(Count([printed.Job], "printed.job"), "the number of jobs in printed.job", 1, 1);
+            GroupProblems.RequireRange(printed.Lease, "printed.lease", 1, _wanted.After);
+            GroupProblems.RequireRange(printed.Attempt, "printed.attempt", 1, int.MaxValue - 1);
+            GroupProblems.RequireRange(printed.First, "printed.first", 1, long.MaxValue - PrintedLines.CountMax);
+            GroupProblems.RequireRange(printed.Lines.Count, "the number of printed.lines", 0, PrintedLines.CountMax);
+            GroupProblems.RequireRange(printed.Lines.Sum(line => line.Length), "the total length of printed.lines", 0, PrintedLines.CharsMax);
         }
     }
 

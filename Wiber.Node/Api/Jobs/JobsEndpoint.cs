@@ -95,7 +95,7 @@ internal sealed class JobsEndpoint(
         (string Topic, JobId Id)[] jobs =
         [
             .. from range in ranges
-               let partition = Resolve(reader.Queue, partitions, range, IsRead)
+               let partition = Resolve(broker, reader.Queue, partitions, range, IsRead)
                from i in Enumerable.Range(0, range.Count ?? 1)
                select (range.Topic, new JobId(partition, range.Offset + i)),
         ];
@@ -128,7 +128,8 @@ internal sealed class JobsEndpoint(
         return new JobReader(broker, clocks, progressTable, Caller.Of(context.Request), GroupPath.Group(context));
     }
 
-    private TopicPartition Resolve(string queue, GroupPartitions partitions, JobRange range, Func<int, bool> isRead)
+    /// <exception cref="ProblemException">The queue cannot have these jobs, or the caller may not read them.</exception>
+    public static TopicPartition Resolve(MessageBroker broker, string queue, GroupPartitions partitions, JobRange range, Func<int, bool> isRead)
     {
         if (partitions.Find(range.Topic, range.TopicNumber, range.Partition) is not { } partition)
         {

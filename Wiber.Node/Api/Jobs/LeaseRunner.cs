@@ -17,7 +17,7 @@ namespace Wiber.Node.Api.Jobs;
 /// <summary>Admits one lease request, and runs the steps of its <see cref="LeaseExchange"/> with the caller's permissions.</summary>
 internal sealed class LeaseRunner(
     MessageBroker broker, Leadership leadership, LogProposer proposer, GroupSessions sessions, ClockSynchronizer clocks,
-    FailingWorkers failingWorkers, ProgressTable progressTable, ReadGate gate, QueueStepRunner steps,
+    FailingWorkers failingWorkers, ProgressTable progressTable, FollowTable follows, ReadGate gate, QueueStepRunner steps,
     QueueRequests queue, JobRequest request, HttpContext context, CancellationToken stopping) : ILeaseCaller
 {
     private readonly ExchangeJobs _poll = request.Poll;
@@ -41,6 +41,11 @@ internal sealed class LeaseRunner(
         if (request.ResolveProgress(broker, Caller.Of(context.Request)) is { } progress)
         {
             progressTable.Set(_poll, progress);
+        }
+
+        if (request.ResolvePrinted(broker, Caller.Of(context.Request), outlook.Member.Topics) is var (job, printed))
+        {
+            follows.Add(_poll.Group, job, printed);
         }
 
         var exchange = new LeaseExchange(broker, failingWorkers, this, command, failures, outlook, waitMs) { Outputs = request.Outputs };

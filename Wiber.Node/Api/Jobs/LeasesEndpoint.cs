@@ -26,7 +26,7 @@ namespace Wiber.Node.Api.Jobs;
 internal sealed class LeasesEndpoint(
     MessageBroker broker, Leadership leadership, LogProposer proposer, NodeLimits limits, GroupSessions sessions,
     ClockSynchronizer clocks, FailingWorkers failingWorkers, ProgressTable progressTable, ReadGate gate, QueueStepRunner steps,
-    CancellationToken stopping)
+    FollowTable follows, CancellationToken stopping)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, QueueRequests> _queues = new(StringComparer.Ordinal);
@@ -50,7 +50,7 @@ internal sealed class LeasesEndpoint(
         try
         {
             result = await new LeaseRunner(
-                broker, leadership, proposer, sessions, clocks, failingWorkers, progressTable, gate, steps, queue,
+                broker, leadership, proposer, sessions, clocks, failingWorkers, progressTable, follows, gate, steps, queue,
                 request, context, stopping).RunAsync(waitMs);
         }
         finally

@@ -21,6 +21,7 @@ internal static class AccessRules
             "GET /v1/transactions",
             "GET /v1/schedules",
             "GET /v1/jobs",
+            "GET /v1/queue-history",
             "GET /v1/ordering",
             "GET /v1/nodes",
             "GET /v1/status",
@@ -62,6 +63,7 @@ internal static class AccessRules
             "GET /v1/groups/{group}",
             "GET /v1/groups/{group}/jobs",
             "GET /v1/queues/{group}",
+            "GET /v1/groups/{group}/jobs/lines",
             "POST /v1/groups/{group}/jobs/status",
         ],
         [ClientAction.Publish] =

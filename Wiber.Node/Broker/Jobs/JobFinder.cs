@@ -28,6 +28,9 @@ internal sealed class JobFinder(ConsumerGroup group, JobQueue queue)
         return new FoundJob(id, status, state);
     }
 
+    /// <inheritdoc cref="JobRows.ListHours"/>
+    public HourCount[] ListHours(long from) => [.. queue.Rows.Values.SelectMany(rows => rows.ListHours(from))];
+
     public GroupMember? FindMember(string name) => group.FindMember(name);
 
     public long FindScanOffset(TopicPartition partition) => group.FindOffset(partition)?.NextToScan ?? 0;

@@ -62,6 +62,9 @@ internal sealed partial class JobQueries(IGroupState groups)
     public (string Queue, string Topic)[] ListDeclared() =>
         Read(() => Table.Queues.Where(each => each.Queue!.Policy is not null).Select(each => (each.Name, each.Queue!.Policy!.Topic)).ToArray());
 
+    /// <summary>In no particular order.</summary>
+    public string[] ListQueues() => Read(() => Table.Queues.Select(each => each.Name).ToArray());
+
     public void NoteQueueDeletion(string queue, LogIndex at)
     {
         lock (groups.Gate)

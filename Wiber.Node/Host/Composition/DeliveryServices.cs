@@ -24,6 +24,7 @@ internal sealed class DeliveryServices
 {
     private readonly MessageBroker _broker;
     private readonly ProgressTable _progress = new();
+    private readonly FollowTable _follows = new();
     private readonly ConsumerWatch _consumers;
     private readonly GapRiskWatch _gapRisks;
     private readonly SkipWatch _skips;
@@ -53,7 +54,7 @@ internal sealed class DeliveryServices
         env.Jobs.Add([new DelayedDeliveryJob(_broker, status, Delays, budget, env.Logger, IsBlocked)], due);
         env.Jobs.Add([new GroupSessionWatch(_broker, Sessions, status, env.Logger)]);
         env.Jobs.Add([_transactions]);
-        env.Jobs.Add([FailingWorkers, _progress]);
+        env.Jobs.Add([FailingWorkers, _progress, _follows]);
         env.Jobs.Add(
         [
             new PacedJob(_consumers, () => _consumers.ScannedCount),
@@ -78,7 +79,7 @@ internal sealed class DeliveryServices
     public void Export(IServiceCollection services, MetricRegistry metrics)
     {
         services.AddSingleton(Admission).AddSingleton(Admission.Quotas.Clients).AddSingleton(Sessions);
-        services.AddSingleton(Delays).AddSingleton(Delayed);
+        services.AddSingleton(Delays).AddSingleton(Delayed).AddSingleton(_follows);
         services.AddSingleton(FailingWorkers).AddSingleton(_progress).AddSingleton(_consumers).AddSingleton(_gapRisks).AddSingleton(_skips);
         metrics.Add(TransactionMetrics.Of(_broker, _transactions));
         metrics.Add(ScheduleMetrics.Of(_broker, Delays, _skips));

@@ -27,7 +27,10 @@ internal abstract record Effect
 
     public sealed record LoadJob(int Request, QueueJob Job) : Effect;
 
-    public sealed record LoadOutput(QueueJob Job) : Effect;
+    /// <summary>Replaces the job that is followed.</summary>
+    public sealed record FollowJob(QueueJob Job) : Effect;
+
+    public sealed record StopFollowingJob : Effect;
 
     public sealed record LoadTopics(int Request) : Effect;
 

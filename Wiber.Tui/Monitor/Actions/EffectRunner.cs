@@ -26,6 +26,7 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
     private readonly HashSet<Task> _running = [];
     private readonly OwnTopicsCache _owners = new(client);
     private CancellationTokenSource _following = new();
+    private CancellationTokenSource _followingJob = new();
 
     /// <summary>Starts it. To be called by one thread.</summary>
     public void Run(Effect effect)
@@ -62,8 +63,12 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
                 Start(token => LoadAsync(load.Request, async () => new MonitorEvent.JobLoaded(
                     load.Request, await client.PollJobAsync(load.Job.Queue, load.Job.ToRange(), token)), token));
                 break;
-            case Effect.LoadOutput load:
-                Start(async token => await queue.PostAsync(await JobEffects.LoadOutputAsync(client, load.Job, token), token));
+            case Effect.FollowJob follow:
+                CancellationToken replaced = Restart(ref _followingJob);
+                Start(token => JobEffects.FollowAsync(client, queue, follow, replaced, token));
+                break;
+            case Effect.StopFollowingJob:
+                Restart(ref _followingJob);
                 break;
             case Effect.PauseGroup pause:
                 Start(token => ActAsync(null, () => RowEffects.PauseAsync(client, pause, token), token));
@@ -118,14 +123,18 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
         await Task.WhenAll(running);
         _ending.Dispose();
         _following.Dispose();
+        _followingJob.Dispose();
     }
 
-    private void StopFollowing()
+    private static CancellationToken Restart(ref CancellationTokenSource source)
     {
-        _following.Cancel();
-        _following.Dispose();
-        _following = new CancellationTokenSource();
+        source.Cancel();
+        source.Dispose();
+        source = new CancellationTokenSource();
+        return source.Token;
     }
+
+    private void StopFollowing() => Restart(ref _following);
 
     private void Start(Func<CancellationToken, Task> run)
     {

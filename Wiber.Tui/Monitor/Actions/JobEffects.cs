@@ -5,6 +5,7 @@ using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;
+using Wiber.Tui.Monitor.Sources;
 using Wiber.Tui.Verbs;
 
 namespace Wiber.Tui.Monitor.Actions;
@@ -17,9 +18,6 @@ internal static class JobEffects
 
     /// <summary>A node limits its work per request, so a search can return empty pages.</summary>
     private const int RequestsMax = 10;
-
-    /// <summary>A page wraps its whole text for every key.</summary>
-    private const int OutputCharsMax = 64 * 1024;
 
     public static async Task<MonitorEvent> LoadAsync(WiberClient client, Effect.LoadJobs load, CancellationToken cancellationToken)
     {
@@ -43,15 +41,28 @@ internal static class JobEffects
             jobs.AddRange((await client.PollJobsAsync(load.Queue, load.Filter with { Id = load.Text }, null, PageSize, cancellationToken)).Jobs);
         }
 
-        return new MonitorEvent.JobsLoaded(load.Request, queue, new JobPage { Jobs = jobs, Next = page.Next, Run = page.Run });
+        return new MonitorEvent.JobsLoaded(load.Request, queue, new JobPage { Jobs = jobs, Next = page.Next, Run = page.Run })
+        {
+            History = load.Queue is null ? [] : await ReadHistoryAsync(client, load.Queue, cancellationToken),
+        };
     }
 
-    public static async Task<MonitorEvent> LoadOutputAsync(WiberClient client, QueueJob job, CancellationToken cancellationToken)
+    public static async Task FollowAsync(
+        WiberClient client, EventQueue events, Effect.FollowJob follow, CancellationToken replaced, CancellationToken ending)
     {
-        string[] lines = await JobOutputPrinter.DescribeAsync(client, job, cancellationToken);
-        string text = string.Join('\n', lines);
-        return new MonitorEvent.OutputLoaded(
-            job, text.Length <= OutputCharsMax ? lines : [.. text[..OutputCharsMax].Split('\n'), "(wiber jobs show prints the rest)"]);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(replaced, ending);
+        try
+        {
+            await foreach (JobLinePage page in client.FollowPagesAsync(follow.Job.Queue, follow.Job.ToRange(), either.Token))
+            {
+                await events.PostAsync(new MonitorEvent.LinesArrived(follow, page), either.Token);
+            }
+        }
+        catch (WiberApiException error)
+        {
+            var gap = new JobLine { Kind = JobLine.Gap, Text = $"cannot read the output: {error.Message}" };
+            await events.PostAsync(new MonitorEvent.LinesArrived(follow, new JobLinePage { Job = follow.Job, Lines = [gap] }), either.Token);
+        }
     }
 
     /// <summary>Reports the resulting state, and the name of the copy if a dead job without an ID was sent back.</summary>
@@ -73,5 +84,18 @@ internal static class JobEffects
 
         string moved = JobNames.Of(job) == JobNames.Of(steer.Job) ? "" : $" as {JobsPage.NameOf(job)}";
         return string.Join("; ", warnings.Prepend($"{JobsPage.NameOf(steer.Job)} is {ActionText.Line(job.State)}{moved}"));
+    }
+
+    /// <summary>The jobs are listed even if a node is too old to have a history.</summary>
+    private static async Task<IReadOnlyList<QueueHour>> ReadHistoryAsync(WiberClient client, string queue, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await client.GetQueueHistoryAsync(queue, since: null, cancellationToken);
+        }
+        catch (WiberApiException)
+        {
+            return [];
+        }
     }
 }

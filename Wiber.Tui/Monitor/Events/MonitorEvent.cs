@@ -3,6 +3,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Diagnostics;
 using Wiber.Client.Processes;
 using Wiber.Tui.Formatting;
+using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Keys;
 
 namespace Wiber.Tui.Monitor.Events;
@@ -79,11 +80,14 @@ internal abstract record MonitorEvent
     /// <param name="IsOlder">True for one in front of those that were loaded before.</param>
     public sealed record MessagesLoaded(int Request, FetchAnswer Answer, bool IsOlder) : Response(Request);
 
-    public sealed record JobsLoaded(int Request, GroupDescription? Queue, JobPage Jobs) : Response(Request);
+    public sealed record JobsLoaded(int Request, GroupDescription? Queue, JobPage Jobs) : Response(Request)
+    {
+        public IReadOnlyList<QueueHour> History { get; init; } = [];
+    }
 
     public sealed record JobLoaded(int Request, QueueJob Job) : Response(Request);
 
-    public sealed record OutputLoaded(QueueJob Job, IReadOnlyList<string> Lines) : MonitorEvent;
+    public sealed record LinesArrived(Effect.FollowJob Request, JobLinePage Page) : MonitorEvent;
 
     public sealed record SchedulesLoaded(int Request, IReadOnlyList<Schedule> Schedules, OwnTopics? Own = null) : Response(Request);
 

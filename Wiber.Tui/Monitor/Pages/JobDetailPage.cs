@@ -1,7 +1,10 @@
 using System.Globalization;
+using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
 using Wiber.Tui.Formatting;
+using Wiber.Tui.Monitor.Actions;
+using Wiber.Tui.Monitor.State;
 
 namespace Wiber.Tui.Monitor.Pages;
 
@@ -11,20 +14,40 @@ internal sealed record JobDetailPage(QueueJob Job, GroupDescription? Queue, Time
     private const int LabelColumns = 12;
     private const int TitleCharsMax = 48;
 
+    /// <summary>A page wraps its whole text for every key.</summary>
+    private const int OutputCharsMax = 64 * 1024;
+
+    private const string Omitted = "[earlier lines are not shown]";
+
     public IReadOnlyList<string> Output { get; init; } = [];
+
+    /// <summary>The request whose lines the page takes, or null after the last of them.</summary>
+    public Effect.FollowJob? Following { get; init; }
 
     /// <summary>The latest request that reads the job again, or null.</summary>
     public int? Request { get; init; }
 
     public override string Title => $"Job {JobNames.Shorten(JobsPage.NameOf(Job), TitleCharsMax)}";
 
-    /// <summary>Whether two readings are of the same job and have the same output.</summary>
-    public static bool HaveSameOutput(QueueJob first, QueueJob second)
-    {
-        return KeyOf(first) == KeyOf(second);
+    /// <summary>Whether the job was retried after its output was read to the end.</summary>
+    public bool HasRunAgain(QueueJob now) =>
+        Following is null && (now.HasEnded, now.LastAttempt?.StartedAt) != (Job.HasEnded, Job.LastAttempt?.StartedAt);
 
-        static (string, JobRange, DateTimeOffset?, bool) KeyOf(QueueJob job) =>
-            (job.Queue, job.ToRange(), job.LastAttempt?.StartedAt, job.Status == JobStatus.Done);
+    /// <summary>Adds lines. The page scrolls to the first lines of a running job, and then while it shows its end.</summary>
+    public JobDetailPage Add(JobLinePage page, Room room)
+    {
+        string[] all = [.. Output, .. page.Lines.Select(line => JobError.TakeStart(line.ToString(), OutputCharsMax - 1))];
+        int free = OutputCharsMax;
+        int kept = Enumerable.Reverse(all).TakeWhile(line => (free -= line.Length + 1) >= 0).Count();
+        JobDetailPage next = this with
+        {
+            Job = page.Job,
+            Output = kept == all.Length ? all : [Omitted, .. all[^kept..]],
+            Following = page is { Next: null, Job.Topic: not PlannedDelivery.WaitingTopic } ? null : Following,
+        };
+        bool isFirst = Output.Count == 0 && all.Length > 0 && page.Job.Status == JobStatus.Running;
+        bool scrolls = isFirst || (Following?.Job.HasEnded == false && Move(1, room).Top <= Top);
+        return (JobDetailPage)next.Move(scrolls ? int.MaxValue : 0, room);
     }
 
     public override IReadOnlyList<string> Lines(int width)

@@ -17,6 +17,8 @@ internal sealed record JobsPage(string? QueueName) : FilterablePage(KeyScope.Lis
     /// <summary>Null until it is loaded, and for a run.</summary>
     public GroupDescription? Queue { get; init; }
 
+    public IReadOnlyList<QueueHour> History { get; init; } = [];
+
     /// <summary>Null selects the unfinished jobs of a queue, or all jobs of a run.</summary>
     public JobStatus? State { get; init; }
 

@@ -47,7 +47,7 @@ internal static class BrowseReducer
             case GroupPage { Count: > 0 } opened:
                 return OpenTopic(state, opened.Rows[opened.Place].Topic, "");
             case JobsPage { Chosen: { } job } jobs:
-                return Step.Of(state.Open(new JobDetailPage(job, jobs.Queue, state.Zone)), new Effect.LoadOutput(job));
+                return JobReducer.Follow(state.Open(new JobDetailPage(job, jobs.Queue, state.Zone)), job);
             case RunsPage { Count: > 0 } runs:
                 ScheduleRun run = runs.Rows[runs.Place];
                 return run.Queue is null ? OpenTopic(state, run.Job.Topic, $"id={run.Id}") : JobReducer.OpenRun(state, run);

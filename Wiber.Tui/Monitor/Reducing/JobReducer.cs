@@ -53,9 +53,10 @@ internal static class JobReducer
         state.Top is JobsPage { Queue: null, State: JobStatus.Dead } first
             && first.Pending == loaded.Request && loaded.Queue?.Jobs?.Dead == 0
             ? Show(state, first with { Queue = loaded.Queue, State = null })
-            : state.Update<JobsPage>(page => page.Pending == loaded.Request ? page.Show(loaded.Queue, loaded.Jobs) : page);
+            : state.Update<JobsPage>(page =>
+                page.Pending == loaded.Request ? page.Show(loaded.Queue, loaded.Jobs) with { History = loaded.History } : page);
 
-    /// <summary>Shows the open job as it is now, and reads its output again if another attempt has ended.</summary>
+    /// <summary>Shows the open job as it is now, and reads its output again if it has run again.</summary>
     public static Step Take(MonitorState state, MonitorEvent.JobLoaded loaded)
     {
         if (state.Pages.OfType<JobDetailPage>().FirstOrDefault(page => page.Request == loaded.Request) is not { } shown)
@@ -63,10 +64,21 @@ internal static class JobReducer
             return state;
         }
 
-        bool isSame = JobDetailPage.HaveSameOutput(shown.Job, loaded.Job);
-        MonitorState next = state.Update<JobDetailPage>(page => page with { Job = loaded.Job, Problem = null, Output = isSame ? page.Output : [] });
-        return isSame ? next : Step.Of(next, new Effect.LoadOutput(loaded.Job));
+        MonitorState next = state.Update<JobDetailPage>(page => page with { Job = loaded.Job, Problem = null });
+        return shown.HasRunAgain(loaded.Job) ? Follow(next, loaded.Job) : next;
     }
+
+    /// <summary>Reads the output of the open job from its start.</summary>
+    public static Step Follow(MonitorState state, QueueJob job)
+    {
+        var follow = new Effect.FollowJob(job);
+        return Step.Of(state.Update<JobDetailPage>(page => page with { Following = follow, Output = [], Top = 0 }), follow);
+    }
+
+    /// <summary>Many keys close a page, so its next response ends the request.</summary>
+    public static Step Take(MonitorState state, MonitorEvent.LinesArrived arrived) => state.Pages.OfType<JobDetailPage>().Any()
+        ? state.Update<JobDetailPage>(page => ReferenceEquals(page.Following, arrived.Request) ? page.Add(arrived.Page, state.Room) : page)
+        : Step.Of(state, new Effect.StopFollowingJob());
 
     public static Step OpenRun(MonitorState state, ScheduleRun run) => run.Run is not null
         ? Open(state, new JobsPage(QueueName: null) { Run = run.Id })

@@ -35,8 +35,7 @@ internal static class MonitorReducer
         MonitorEvent.Response response =>
             BrowseReducer.Take(state with { FinishedRequest = Math.Max(state.FinishedRequest, response.Request) }, happened),
         MonitorEvent.MessageArrived => BrowseReducer.Take(state, happened),
-        MonitorEvent.OutputLoaded loaded =>
-            state.Update<JobDetailPage>(page => JobDetailPage.HaveSameOutput(page.Job, loaded.Job) ? page with { Output = loaded.Lines } : page),
+        MonitorEvent.LinesArrived arrived => JobReducer.Take(state, arrived),
         MonitorEvent.Told told => state.Tell(told.Tone, told.Text),
         _ => state,
     };

@@ -71,7 +71,9 @@ internal sealed class Look
     {
         text = TerminalText.Escape(text);
         return !IsAscii || Ascii.IsValid(text) ? text : string.Concat(text.EnumerateRunes().Select(rune =>
-            rune.IsAscii ? rune.ToString() : rune.Value == '…' ? "~" : "?"));
+            rune.IsAscii ? rune.ToString() : rune.Value == '…' ? "~"
+            : HistoryText.Levels.IndexOf(rune.ToString(), StringComparison.Ordinal) is >= 0 and var level ? Steps[Math.Max(2, level + 1)].ToString()
+            : "?"));
     }
 
     /// <summary>Takes the next theme; answers its name.</summary>

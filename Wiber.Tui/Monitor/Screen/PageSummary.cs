@@ -19,7 +19,8 @@ internal static class PageSummary
             _ => [],
         };
         Cell[] omission = page is FoldedPage { Omission: { } text } ? [new Cell(text, Tone.Faint)] : [];
-        return [.. staleness, .. lines.Select(line => new Cell(line)), .. omission];
+        Cell[] chart = page is JobsPage jobs ? HistoryText.ToChart(jobs.History) : [];
+        return [.. staleness, .. lines.Select(line => new Cell(line)), .. chart, .. omission];
     }
 
     private static string DescribeOldest(GroupPage page, DateTimeOffset now)

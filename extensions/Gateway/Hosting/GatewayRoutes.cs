@@ -32,13 +32,11 @@ internal sealed class GatewayRoutes(WebApplication app, GatewayScope admins, ILo
 
         // Only for the dashboard, and not part of the API.
         Get("/live", scope => scope.Live.HandleAsync);
-        Get("/live/job-history", scope => scope.Hub.Groups.Jobs.HandleAsync);
         Get("/live/jobs", scope => new JobsEndpoint(scope.Gateway).HandleRunAsync);
         Get("/live/schedules", scope => scope.Schedules.HandleAsync);
         Get("/live/groups/{group}", scope => scope.Hub.Groups.HandleGroupAsync);
         Get("/live/groups/{group}/jobs", scope => new JobsEndpoint(scope.Gateway).HandleListAsync);
         Post("/live/job", scope => new JobsEndpoint(scope.Gateway).HandleJobAsync);
-        Post("/live/job-output", scope => new JobsEndpoint(scope.Gateway).HandleOutputAsync);
 
         Get("/cluster/problems", scope => scope.Hub.Problems.HandleAsync);
         Get("/cluster/topics", scope => scope.Hub.Topics.HandleSearchAsync);

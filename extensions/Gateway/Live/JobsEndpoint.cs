@@ -54,15 +54,6 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
         await JsonAnswer.WriteAsync(context, views[0], GatewayJsonContext.Default.JobView);
     }
 
-    /// <summary><c>POST /live/job-output</c>: reads the output of the job in the body.</summary>
-    public async Task HandleOutputAsync(HttpContext context)
-    {
-        QueueJob job = await JsonAnswer.ReadAsync(context, GatewayJsonContext.Default.QueueJob, JobBytesMax);
-        JobOutput? output = await gateway.Client.GetLastOutputAsync(job, context.RequestAborted);
-        var view = new OutputView(output is null ? null : PlainText.Of(output.GetText()), output?.Truncated ?? false);
-        await JsonAnswer.WriteAsync(context, view, GatewayJsonContext.Default.OutputView);
-    }
-
     private static DateTimeOffset? ReadTime(IQueryCollection query, string name) =>
         (string?)query[name] is not { } text ? null
         : Instant.TryParseTyped(text, DateTimeStyles.AssumeUniversal, out DateTimeOffset time) ? time
@@ -71,9 +62,6 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
     private async Task<JobView[]> DescribeAsync(string queue, IReadOnlyList<QueueJob> jobs, CancellationToken cancellationToken) => JobView.Of(
         jobs, jobs.Any(job => job is { Worker: not null, Client: null }) ? await gateway.Client.GetGroupAsync(queue, cancellationToken) : null);
 }
-
-/// <summary>The text is null if the job has no output.</summary>
-internal sealed record OutputView(string? Text, bool Truncated);
 
 /// <inheritdoc cref="JobPage"/>
 internal sealed record JobViewPage(IReadOnlyList<JobView> Jobs, string? Next, RunSummary? Run = null);

@@ -65,25 +65,6 @@ public sealed class HistoryTests
     }
 
     [Fact]
-    public void Job_rates_ignore_the_past_of_a_new_queue_and_counts_that_fall()
-    {
-        static GroupHead Queue(string name, long done, long dead) =>
-            Group(name, 0) with { Jobs = new() { Waiting = 0, Running = 0, Retrying = 1, Done = done, Dead = dead } };
-
-        var history = new JobHistory();
-        history.Add([Queue("a", 100, 5), Group("plain", 1)], DateTimeOffset.FromUnixTimeSeconds(0));
-        history.Add([Queue("a", 101, 5)], DateTimeOffset.FromUnixTimeSeconds(2));
-        history.Add([Queue("a", 110, 6), Queue("b", 900, 0)], DateTimeOffset.FromUnixTimeSeconds(30));
-        history.Add([Queue("a", 111, 0), Queue("b", 903, 0)], DateTimeOffset.FromUnixTimeSeconds(60));
-
-        Assert.Equal([new JobPoint(30_000, 20, 2, 1), new JobPoint(60_000, 8, 0, 2)], history.Of(null));
-        Assert.Equal([new JobPoint(60_000, 6, 0, 1)], history.Of("b"));
-        history.Add([], DateTimeOffset.FromUnixTimeMilliseconds(7 * Hour));
-        Assert.Empty(history.Of("b"));
-        Assert.Single(history.Of(null));
-    }
-
-    [Fact]
     public async Task A_feed_that_remembers_goes_on_without_pages_and_hurries_for_one()
     {
         var feed = new RememberingFeed();

@@ -63,4 +63,10 @@ internal enum JobMark
 
     /// <summary>For each of those partitions, the letters of which it is not known whether their jobs are dead.</summary>
     UnclearLetters = 104,
+
+    /// <summary>The latest hour since 1970 in which a job was done or died. The counts of earlier hours are entries under this number.</summary>
+    Hour = 110,
+
+    DoneInHour = 111,
+    DeadInHour = 112,
 }

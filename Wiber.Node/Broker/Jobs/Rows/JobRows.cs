@@ -7,7 +7,7 @@ namespace Wiber.Node.Broker.Jobs.Rows;
 /// The rows of a queue's jobs in one topic: those that wait for a time, a key or a person, and those that ended without success.
 /// Rows and indexes are in the <see cref="JobRowTable"/>. Memory holds only their counts, which spare most searches.
 /// </summary>
-internal sealed class JobRows(JobRowTable table, long owner, string group, int topic)
+internal sealed partial class JobRows(JobRowTable table, long owner, string group, int topic)
 {
     /// <summary>An index entry has a job's partition and offset in one number.</summary>
     private const int OffsetBits = 48;

@@ -24,6 +24,7 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
     public override void Acknowledge(Job job)
     {
         Totals = Totals with { Done = Totals.Done + 1, FailureStreak = 0 };
+        CountInHour(job.Id, done: 1, dead: 0);
         JobNote note = job.State.Phase == JobPhase.Cancelling ? JobNote.None : job.State.Details;
         JobState? done = note.ChangedUs != 0 || job.Id.Offset < FindDoneNeedsRowBefore(job.Id.Partition)
             ? new JobState { Phase = JobPhase.Done, TimeUs = Step.TimestampUs, Note = note.KeepChange() }
@@ -126,6 +127,7 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
         if (phase == JobPhase.Dead)
         {
             CountDeath(job.State.Attempts);
+            CountInHour(job.Id, done: 0, dead: 1);
         }
         else
         {

@@ -15,8 +15,6 @@ internal sealed class GroupsFeed(GatewayContext gateway, GroupLags lags) : ILive
     /// <summary>Questions that are open at a time.</summary>
     private const int AskingMax = 16;
 
-    public JobHistory Jobs { get; } = new();
-
     public string Name => "groups";
 
     public TimeSpan Interval => TimeSpan.FromSeconds(2);
@@ -27,7 +25,6 @@ internal sealed class GroupsFeed(GatewayContext gateway, GroupLags lags) : ILive
     {
         GroupsFrame frame = await FindAsync(null, cancellationToken);
         lags.Add(frame.Groups, DateTimeOffset.UtcNow);
-        Jobs.Add(frame.Groups, DateTimeOffset.UtcNow);
         return JsonSerializer.SerializeToUtf8Bytes(frame, GatewayJsonContext.Default.GroupsFrame);
     }
 

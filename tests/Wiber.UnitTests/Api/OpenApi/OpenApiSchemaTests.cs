@@ -25,6 +25,7 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
     [
         "PeerStatus", "ProducerEpoch", "ControlResponse", nameof(OutgoingMessage), nameof(MessageHeader), nameof(PublishSummary),
         nameof(Schedule), "NewSchedule", "ScheduleList", "UsageDocument", "QuotaChange", "QuotaRelease", "JobSelection", "QueueLimit",
+        "JobLine", "JobLinePage", "QueueHistory", "QueueHour",
         nameof(WaitRequest), nameof(WaitResponse), nameof(TokenRotation), nameof(RotatedToken), "RewindResponse",
     ];
 

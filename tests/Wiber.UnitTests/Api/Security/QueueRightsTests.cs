@@ -118,6 +118,33 @@ public sealed class QueueRightsTests(GuardedNode node) : IClassFixture<GuardedNo
     public void Records_have_the_rights_of_their_jobs_unless_a_rule_names_them(string rules, bool isAllowed) =>
         Assert.Equal(isAllowed, TokenRights.Parse(rules).Allows(AccessOperation.Read, ResourceKind.Topic, "reports.job-output"));
 
+    [Fact]
+    public async Task Lines_need_the_right_to_read_the_output_and_a_history_has_nothing_of_another_team()
+    {
+        const string Queue = "forge.import";
+        await Admin.CreateQueueAsync(Queue);
+        JobHandle job = await Admin.StartJobAsync(Queue, "row");
+        var join = new GroupJoin { Topics = [Queue], Queue = true, SessionTimeoutMs = 300_000 };
+        var poll = new LeaseRequest { JoinedAt = (await Admin.JoinGroupAsync(Queue, "m", join)).JoinedAt, After = 0 };
+        LeaseResponse lease = await Admin.LeaseAsync(Queue, "m", poll with { Max = 1 }, TimeSpan.FromSeconds(60));
+        await Admin.LeaseAsync(Queue, "m", poll with { After = lease.Lease, Acknowledged = [job.ToRange()] });
+        (WiberClient reader, WiberClient monitor, WiberClient other) =
+            (await AddTeamAsync("forge", ApiRole.Read), await AddTeamAsync("forge", ApiRole.Monitor), await AddTeamAsync("loom", ApiRole.Admin));
+        WiberClient withoutOutput = Connect(await node.AddTokenAsync(
+            "no-output", ApiRole.Read, TokenRights.Parse($"allow:read:group:{Queue} allow:read:topic:{Queue} deny:read:topic:{Queue}.job-output")));
+        Task<JobLine[]> FollowAsync(WiberClient client) => client.FollowJobAsync(Queue, job.ToRange()).ToArrayAsync().AsTask();
+
+        Assert.Single(await FollowAsync(reader));
+        foreach (WiberClient denied in (WiberClient[])[monitor, other, withoutOutput])
+        {
+            Assert.Equal(WiberErrorCodes.Forbidden, (await Assert.ThrowsAsync<WiberApiException>(() => FollowAsync(denied))).Code);
+        }
+
+        Assert.Equal(1, (await monitor.GetQueueHistoryAsync()).Sum(hour => hour.Done));
+        Assert.Equal(0, (await other.GetQueueHistoryAsync()).Sum(hour => hour.Done));
+        await AssertLacksAsync("the right", other.GetQueueHistoryAsync(Queue));
+    }
+
     private static async Task AssertLacksAsync(string missing, Task call)
     {
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => call);

@@ -69,18 +69,20 @@ public sealed class JobListTests
     }
 
     [Fact]
-    public void An_open_job_stays_current_and_gets_the_output_of_its_new_attempt()
+    public void An_open_job_stays_current_scrolls_with_its_lines_and_is_followed_again_after_a_retry()
     {
         SampleCluster cluster = Open(SampleCluster.Running()).Press('j', KeyCode.Enter).Happen(new MonitorEvent.Ticked());
         Effect.LoadJob load = Assert.Single(cluster.Effects.OfType<Effect.LoadJob>());
-        var attempt = new JobAttempt { Number = 1, StartedAt = cluster.Now, DurationMs = 5, Host = "gpu-1", ProcessId = 42 };
-        var dead = new QueueJob { Queue = "render", Topic = "videos", Offset = 11, State = "dead", LastAttempt = attempt };
+        var dead = new QueueJob { Queue = "render", Topic = "videos", Offset = 11, State = "dead" };
 
-        cluster.Happen(new MonitorEvent.JobLoaded(load.Request, dead))
-            .Happen(new MonitorEvent.OutputLoaded(cluster.Effects.OfType<Effect.LoadOutput>().Last().Job, ["broken"]));
+        cluster.Happen(Print(cluster.Effects.OfType<Effect.FollowJob>().Last(), dead, [.. Enumerable.Repeat("frame", 20_000), "broken"]));
 
-        IReadOnlyList<string> lines = Assert.IsType<JobDetailPage>(cluster.State.Top).Lines(80);
+        JobDetailPage page = Assert.IsType<JobDetailPage>(cluster.State.Top);
+        IReadOnlyList<string> lines = page.Lines(80);
         Assert.Equal(("running", "state       dead", "broken"), (load.Job.State, lines[1], lines[^1]));
+        Assert.Equal((lines.Count - cluster.State.Room.Height, "[earlier lines are not shown]"), (page.Top, page.Output[0]));
+        cluster.Happen(new MonitorEvent.JobLoaded(load.Request, load.Job));
+        Assert.Same(cluster.Effects[^1], Assert.IsType<JobDetailPage>(cluster.State.Top).Following);
     }
 
     [Theory]
@@ -105,12 +107,14 @@ public sealed class JobListTests
     public void The_details_show_only_the_output_of_their_own_job()
     {
         SampleCluster cluster = Open(SampleCluster.Running()).Press(KeyCode.Enter, 'q', 'j', KeyCode.Enter);
-        foreach (Effect.LoadOutput load in cluster.Effects.OfType<Effect.LoadOutput>().Reverse().ToArray())
+        foreach (Effect.FollowJob load in cluster.Effects.OfType<Effect.FollowJob>().Reverse().ToArray())
         {
-            cluster.Happen(new MonitorEvent.OutputLoaded(load.Job, [load.Job.Preview!]));
+            cluster.Happen(Print(load, load.Job, load.Job.Preview!));
         }
 
         Assert.Equal(["output:", "clip-1.mp4"], Assert.IsType<JobDetailPage>(cluster.State.Top).Lines(80).TakeLast(2));
+        Effect.FollowJob last = cluster.Effects.OfType<Effect.FollowJob>().Last();
+        Assert.IsType<Effect.StopFollowingJob>(cluster.Press('q').Happen(Print(last, last.Job)).Effects[^1]);
     }
 
     [Theory]
@@ -188,4 +192,7 @@ public sealed class JobListTests
         var page = new JobPage { Jobs = [.. jobs.Where(job => job.State != "done")], Next = "more" };
         return cluster.Happen(new MonitorEvent.JobsLoaded(cluster.State.LatestRequest, Queue, page));
     }
+
+    private static MonitorEvent.LinesArrived Print(Effect.FollowJob follow, QueueJob job, params string[] lines) =>
+        new(follow, new JobLinePage { Job = job, Lines = [.. lines.Select(line => new JobLine { Kind = JobLine.Output, Text = line })] });
 }

@@ -114,12 +114,12 @@ function range(all, isSigned, minSpan) {
 }
 
 /** The next number of 1, 2 and 5 with zeros behind. */
-function nice(value) {
+export function nice(value) {
   const power = 10 ** Math.floor(Math.log10(value));
-  return [1, 2, 5, 10].map(each => each * power).find(each => each >= value * 0.999);
+  return [1, 2, 5, 10].map(each => each * power).find(each => each >= value * 0.999) ?? value;
 }
 
-function gridLines(min, max, y, width, format) {
+export function gridLines(min, max, y, width, format) {
   return [min, (min + max) / 2, max].flatMap(value => [
     s('line', { class: 'grid', x1: left, x2: width - right, y1: y(value), y2: y(value) }),
     s('text', { class: 'tick', x: left - 6, y: y(value) + 4, 'text-anchor': 'end', text: format(value) }),

@@ -4,7 +4,7 @@ import { h, setHidden } from '../core/dom.js';
 import { count, ms } from '../core/format.js';
 import { panel, scrollBox, tableHead } from '../core/panel.js';
 import { spanChoice } from '../core/timeaxis.js';
-import { sampleChart } from '../queues/history.js';
+import { sampleChart } from './samples.js';
 import { kinds } from './list.js';
 import { groupPage } from './page.js';
 

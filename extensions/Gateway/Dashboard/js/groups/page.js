@@ -10,7 +10,6 @@ import { count, duration, plural } from '../core/format.js';
 import { facts, panel, scrollBox, tableHead } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
 import { problemList } from '../core/problems.js';
-import { readJobHistory } from '../queues/history.js';
 import { groupCommands } from './commands.js';
 import { groupProblems } from './list.js';
 import { askReset } from './reset.js';
@@ -23,7 +22,7 @@ import { askReset } from './reset.js';
  *   members: Member[], jobs?: { policy?: object } }} Group
  * @typedef {{ topic: string, partition: number, offset: number, timestamp: string, name: string }} Oldest
  * @typedef {{ head: any, group: Group, workerNames: Record<string, string>, lags: { at: number, value: number }[],
- *   history: import('../queues/history.js').JobPoint[], oldest: Oldest | null }} Reading
+ *   oldest: Oldest | null }} Reading
  */
 
 const texts = {
@@ -152,14 +151,14 @@ export function groupPage({ noun, factNames, draw, hide }) {
  * @returns {Promise<Reading>}
  */
 async function read(name, signal) {
-  const [view, past, history, { oldest }] = await Promise.all([
-    get(path`/live/groups/${name}`, signal), get(path`/cluster/groups/${name}/lag`, signal), readJobHistory(name, signal),
+  const [view, past, { oldest }] = await Promise.all([
+    get(path`/live/groups/${name}`, signal), get(path`/cluster/groups/${name}/lag`, signal),
 
     // The rest of the page is useful even if the job cannot be read.
     get(path`/cluster/groups/${name}/oldest`, signal).catch(() => ({ oldest: null })),
   ]);
   const lags = [...past.points, [Date.now(), view.group.lag]].map(([at, value]) => ({ at, value }));
-  return { ...view, lags, history, oldest };
+  return { ...view, lags, oldest };
 }
 
 /** @param {Partition} partition */

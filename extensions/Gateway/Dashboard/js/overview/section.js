@@ -13,7 +13,7 @@ import { Poll } from '../core/poll.js';
 import { health, problemList, sectionOf, toneOf } from '../core/problems.js';
 import { tiles } from '../core/tiles.js';
 import { spanChoice } from '../core/timeaxis.js';
-import { outcomesChart, readJobHistory } from '../queues/history.js';
+import { outcomesChart } from '../queues/history.js';
 import { countTone, mainStates, titleOf } from '../queues/states.js';
 
 // Counting the schedules downloads all of them, with their messages.
@@ -107,13 +107,14 @@ function totalsPanel(app) {
 
 /** @param {any} app */
 function activityPanel(app) {
-  const outcomes = outcomesChart(app);
+  const outcomes = outcomesChart();
   const rates = publishRateChart(app);
   const span = spanChoice(app);
-  const frame = panel({ title: 'Activity', tools: [span.element] }, h('div', { class: 'charts' }, outcomes.element, rates.element));
+  rates.element.querySelector('figcaption').append(span.element);
+  const frame = panel({ title: 'Activity' }, h('div', { class: 'charts' }, outcomes.element, rates.element));
   return {
     element: frame.element,
-    poll: new Poll(signal => readJobHistory(null, signal), outcomes.show, () => outcomes.show([])),
+    poll: { start: () => outcomes.open(null), stop: outcomes.close },
     update() {
       frame.ready();
       span.update();

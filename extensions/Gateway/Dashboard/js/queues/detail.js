@@ -7,7 +7,8 @@ import { panel, scrollBox, tableHead } from '../core/panel.js';
 import { tiles } from '../core/tiles.js';
 import { spanChoice } from '../core/timeaxis.js';
 import { groupPage } from '../groups/page.js';
-import { outcomesChart, sampleChart } from './history.js';
+import { sampleChart } from '../groups/samples.js';
+import { outcomesChart } from './history.js';
 import { jobsPanel } from './jobs.js';
 import { jobTiles } from './states.js';
 
@@ -18,12 +19,13 @@ export function queueDetail(app) {
   const counts = tiles('Jobs by state');
   const jobs = jobsPanel(page.refresh);
   const span = spanChoice(app);
-  const outcomes = outcomesChart(app);
+  const outcomes = outcomesChart();
   const unfinished = sampleChart('Unfinished jobs');
   const workers = h('tbody');
   const workerTable = scrollBox('Workers', h('table', {}, h('caption', { text: 'Workers' }), tableHead(['Worker', 'Running jobs']), workers));
   const topics = h('div', { class: 'panel-tools' });
-  const activity = panel({ title: 'Activity', tools: [span.element] },
+  unfinished.element.querySelector('figcaption').append(span.element);
+  const activity = panel({ title: 'Activity' },
     h('div', { class: 'charts' }, outcomes.element, unfinished.element),
     workerTable,
     h('details', { class: 'queue-topics' }, h('summary', { text: 'Topics of this queue' }), topics, page.partitions, page.reset));
@@ -32,10 +34,11 @@ export function queueDetail(app) {
   function hide() {
     setHidden(activity.element, true);
     jobs.close();
+    outcomes.close();
   }
 
   /** @param {import('../groups/page.js').Reading} reading */
-  function draw({ head, group, workerNames, lags, history }) {
+  function draw({ head, group, workerNames, lags }) {
     // A problem links to the dead jobs if there are any, and otherwise to the unfinished ones.
     if (parameters.has('prefer')) {
       note({ prefer: '', state: head.counts.dead > 0 ? 'dead' : '' });
@@ -48,15 +51,10 @@ export function queueDetail(app) {
     activity.ready();
     setHidden(activity.element, false);
     span.update();
-    outcomes.show(history);
+    outcomes.open(head.group);
 
     const [now, { spanMs }] = [Date.now(), app.history];
-    const recent = (/** @type {typeof lags} */ values) => values.filter(each => each.at >= now - spanMs);
-    const retrying = [...history.map(each => ({ at: each.at, value: each.retrying })), { at: now, value: head.counts.retrying }];
-    unfinished.update([
-      { id: 'unfinished', label: 'all', className: 'accent', values: recent(lags) },
-      { id: 'retrying', label: 'retrying', className: 'fair', values: recent(retrying) },
-    ], now, spanMs);
+    unfinished.update([{ id: 'unfinished', label: 'all', className: 'accent', values: lags.filter(each => each.at >= now - spanMs) }], now, spanMs);
     setHidden(workerTable, group.members.length === 0);
     workers.replaceChildren(...group.members.map(each =>
       h('tr', {}, h('td', { text: workerNames[each.member] }), h('td', { class: 'number', text: count(each.running ?? 0) }))));
@@ -82,6 +80,7 @@ export function queueDetail(app) {
     close() {
       page.close();
       jobs.close();
+      outcomes.close();
     },
   };
 }

@@ -7,6 +7,7 @@ import { openDialog } from '../core/dialog.js';
 import { h, keyed, setAvailable, setClass, setHidden, setText } from '../core/dom.js';
 import { duration, moment, ms, relative } from '../core/format.js';
 import { Poll } from '../core/poll.js';
+import { outputBlock } from './output.js';
 import { describeRun, runAddress, tones } from './states.js';
 
 /**
@@ -112,21 +113,25 @@ function showDetails(job, act) {
     setHidden(staleness, false);
   });
   show(job);
+  const blocks = job.state === 'running' ? [output, payload, error] : [payload, error, output];
 
   /** @type {HTMLDialogElement} */
-  const dialog = openDialog(`Job ${job.name}`, [staleness, facts, payload.element, error.element, output.element],
+  const dialog = openDialog(`Job ${job.name}`, [staleness, facts, ...blocks.map(each => each.element)],
     [runLink, messageLink, retry, cancel, button('Close', 'plain', close)]);
   dialog.classList.add('wide-dialog');
-  dialog.addEventListener('close', () => poll.stop());
+  dialog.addEventListener('close', () => {
+    poll.stop();
+    output.close();
+  });
   poll.startLater();
 }
 
 /**
- * The fields by which the gateway finds a job and its output.
+ * The fields by which the gateway finds a job.
  * @param {Job} job
  */
-const referenceOf = ({ queue, topic, topicNumber, partition, offset, state, id, nextRetry, lastAttempt }) =>
-  ({ queue, topic, topicNumber, partition, offset, state, id, nextRetry, lastAttempt });
+const referenceOf = ({ queue, topic, topicNumber, partition, offset, state, id, nextRetry }) =>
+  ({ queue, topic, topicNumber, partition, offset, state, id, nextRetry });
 
 /**
  * @typedef {{ key: string, tag: string, text: unknown }} Fact a term or its value
@@ -152,53 +157,6 @@ function factsOf(job) {
     Recorded: last && `attempt ${last.number} on ${last.host}, PID ${last.processId}`,
     Started: last && `${moment(last.startedAt)}, ran for ${last.durationMs < 60_000 ? ms(last.durationMs) : duration(last.durationMs)}`,
   }).filter(([, value]) => value).flatMap(([name, text]) => [{ key: name, tag: 'dt', text: name }, { key: `${name}:`, tag: 'dd', text }]);
-}
-
-/** The output of a job's last attempt, which is read again when another attempt has ended. */
-function outputBlock() {
-  const status = h('p', { role: 'status' });
-  const block = textBlock();
-  const element = h('div', {}, status, block.element);
-  let shown = '';
-
-  /**
-   * @param {string} className
-   * @param {string} text
-   */
-  function say(className, text) {
-    setClass(status, className);
-    setText(status, text);
-    block.show('Output', null);
-  }
-
-  return {
-    element,
-
-    /** @param {Job} job */
-    async show(job) {
-      const wanted = job.lastAttempt?.startedAt ?? (job.state === 'done' ? 'done' : '');
-      setHidden(element, wanted === '');
-      if (wanted === shown || wanted === '') {
-        return;
-      }
-
-      shown = wanted;
-      say('hint', 'Loading the output …');
-      const { text, truncated, failure } = await post('/live/job-output', referenceOf(job)).catch(error => ({ failure: error.message }));
-      if (shown !== wanted) {
-        return;
-      }
-
-      if (failure) {
-        // The next refresh of the job tries again.
-        shown = '';
-        say('bad', `Cannot read the output: ${failure}`);
-      } else {
-        say('hint', text === null ? 'No output is stored. Workers keep it with wiber run --keep-output or Register-WiberHandler -KeepOutput.' : '');
-        block.show(truncated ? 'Output (truncated)' : 'Output', text);
-      }
-    },
-  };
 }
 
 function textBlock() {
