@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Publishing;
 using Wiber.Client.Telemetry;
 using Wiber.Client.Transport;
 
@@ -43,7 +44,10 @@ public sealed partial class WiberClient
     public Task<QueueDescription> GetQueueAsync(string queue, CancellationToken cancellationToken = default) =>
         CallQueueAsync(HttpMethod.Get, queue, "", policy: null, cancellationToken);
 
-    /// <summary>Starts a job in a declared queue. With the ID of a job that the queue still has, it returns that job.</summary>
+    /// <summary>
+    /// Starts a job in a declared queue. With the ID of a job that the queue still has, it returns that job. Concurrent starts
+    /// share a connection and a commit.
+    /// </summary>
     /// <exception cref="WiberApiException">No such queue is declared, or the request was rejected or timed out.</exception>
     public async Task<JobHandle> StartJobAsync(string queue, OutgoingMessage job, CancellationToken cancellationToken = default) =>
         (await StartJobsAsync(queue, [job], cancellationToken).ConfigureAwait(false))[0];
@@ -53,9 +57,7 @@ public sealed partial class WiberClient
     public async Task<IReadOnlyList<JobHandle>> StartJobsAsync(
         string queue, IReadOnlyList<OutgoingMessage> jobs, CancellationToken cancellationToken = default)
     {
-        QueueDescription declared = await GetQueueAsync(queue, cancellationToken).ConfigureAwait(false);
-        IReadOnlyList<PublishAnswer> results =
-            await PublishJobsAsync(declared, parent: null, jobs, cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<PublishAnswer> results = await PublishJobsAsync(queue, parent: null, jobs, cancellationToken).ConfigureAwait(false);
         return [.. results.Select(result => new JobHandle(this, queue, result))];
     }
 
@@ -76,49 +78,54 @@ public sealed partial class WiberClient
 
     internal void Report(string line) => _options.Report?.Invoke(line);
 
-    /// <summary>
-    /// Publishes jobs with quorum acks. Only the queue's route accepts a parent, and stores a delayed job in its topic.
-    /// </summary>
-    internal Task<IReadOnlyList<PublishAnswer>> PublishJobsAsync(
-        QueueDescription queue, ParentJob? parent, IReadOnlyList<OutgoingMessage> jobs, CancellationToken cancellationToken)
+    /// <summary>Publishes jobs with quorum acks. The node rejects them unless the queue is declared.</summary>
+    internal async Task<IReadOnlyList<PublishAnswer>> PublishJobsAsync(
+        string queue, ParentJob? parent, IReadOnlyList<OutgoingMessage> jobs, CancellationToken cancellationToken)
     {
+        ArgumentException.ThrowIfNullOrEmpty(queue);
         ArgumentNullException.ThrowIfNull(jobs);
+        RequireQueues();
 
-        // The topic's route is faster, and only it has conditions.
-        DateTimeOffset now = Time.GetUtcNow();
-        bool NeedsQueueRoute(OutgoingMessage job) =>
-            job.Delay > TimeSpan.Zero || job.DeliverAt > now || (queue.HasDelayedMessages && job.Id is not null);
-
-        if (jobs.Any(job => job.ExpectedOffset is not null) || (parent is null && !jobs.Any(NeedsQueueRoute)))
+        // Only the topic's route has conditions.
+        if (jobs.Count == 0 || jobs.Any(job => job.ExpectedOffset is not null || job.FirstTry?.Partition is not null))
         {
-            return parent is null
-                ? PublishAsync(queue.Topic, jobs, Acks.Quorum, cancellationToken: cancellationToken)
+            string topic = parent is null || jobs.Count == 0
+                ? (await GetQueueAsync(queue, cancellationToken).ConfigureAwait(false)).Topic
                 : throw new ArgumentException("a job with a parent cannot have an expected offset", nameof(jobs));
+            return await PublishAsync(topic, jobs, Acks.Quorum, cancellationToken: cancellationToken).ConfigureAwait(false);
         }
 
-        return ClientTelemetry.RecordsSend
-            ? ClientTelemetry.SendAsync(queue.Topic, jobs, SendToRouteAsync)
-            : SendToRouteAsync(jobs);
-
-        async Task<IReadOnlyList<PublishAnswer>> SendToRouteAsync(IReadOnlyList<OutgoingMessage> messages)
+        try
         {
-            messages = await CorrectAsync(messages, cancellationToken).ConfigureAwait(false);
-            var body = PublishBody.Of(messages);
-            string path = $"{QueuePath(queue.Queue)}/jobs{parent?.Query}";
-            try
+            return await (ClientTelemetry.RecordsSend ? ClientTelemetry.SendAsync(queue, jobs, SendToQueueAsync) : SendToQueueAsync(jobs))
+                .ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (error is { Code: "unknown_path", MayBeStored: false })
+        {
+            throw NeedsUpgrade(error, "declared queues");
+        }
+        catch (WiberApiException error) when (error.IsOfRequestItself && parent is not null)
+        {
+            await ThrowIfOlderAsync(RunsVersion, "jobs with a parent", error, cancellationToken).ConfigureAwait(false);
+            throw;
+        }
+
+        async Task<IReadOnlyList<PublishAnswer>> SendToQueueAsync(IReadOnlyList<OutgoingMessage> messages)
+        {
+            var route = new QueueRoute($"{QueuePath(queue)}/jobs{parent?.Query}", hasParent: parent is not null);
+            IReadOnlyList<PublishAnswer> results =
+                await PublishCoreAsync(queue, messages, Acks.Quorum, partition: null, route, cancellationToken).ConfigureAwait(false);
+            if (results[0].Offset is not null)
             {
-                return await SendNumberedAsync(
-                    messages,
-                    partition: null,
-                    identity => ToMessages(queue.Topic, acks: null, identity, body) with { PathAndQuery = path },
-                    attempt => ReadAnswers(attempt.Answer, queue.Topic, messages, encoded: null),
-                    cancellationToken).ConfigureAwait(false);
+                return results;
             }
-            catch (WiberApiException error) when (error.IsOfRequestItself && parent is not null)
-            {
-                await ThrowIfOlderAsync(RunsVersion, "jobs with a parent", error, cancellationToken).ConfigureAwait(false);
-                throw;
-            }
+
+            // A node of 0.6.0 uses the topic's acks. The same request to the topic is a duplicate, and returns the offsets.
+            OutgoingMessage[] again = [.. messages.Select(message => message with { FirstTry = route.Identity })];
+            return PublishTally.HideRetries(
+                messages,
+                await PublishCoreAsync(results[0].Topic, again, Acks.Quorum, partition: null, queue: null, cancellationToken)
+                    .ConfigureAwait(false));
         }
     }
 

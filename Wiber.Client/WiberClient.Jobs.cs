@@ -19,12 +19,16 @@ public sealed partial class WiberClient
     /// <summary>Callers start and await jobs one by one, and each request in flight takes a connection.</summary>
     internal const int JobRequestsMax = 16;
 
-    private const int JobLongPollsMax = 8;
+    private const int JobLongPollsMax = 16;
 
     private const int QueuePollMs = 250;
 
+    private SharedJobPolls? _jobPolls;
+
     /// <summary>Long polls have a limit of their own, so that they cannot delay a start or a cancellation.</summary>
     internal SemaphoreSlim JobLongPolls { get; }
+
+    internal SharedJobPolls SharedJobPolls => _jobPolls ?? LazyInitializer.EnsureInitialized(ref _jobPolls, () => new SharedJobPolls(this));
 
     /// <summary>Gets a page of a queue's jobs, ordered by topic, partition and offset.</summary>
     /// <param name="queue">The queue name.</param>
@@ -104,9 +108,13 @@ public sealed partial class WiberClient
         IProgress<IReadOnlyList<QueueJob>>? progress = null,
         CancellationToken cancellationToken = default)
     {
+        ArgumentNullException.ThrowIfNull(jobs);
+        JobRange[] ranges = [.. jobs];
+        var reader = new JobStatusReader(this, queue);
         var watch = new JobWatch(
-            new JobStatusReader(this, queue),
-            await SendJobsAsync(queue, "status", jobs, cancellationToken).ConfigureAwait(false));
+            reader,
+            await reader.TryBeginAsync(ranges, cancellationToken).ConfigureAwait(false)
+                ?? await SendJobsAsync(queue, "status", ranges, cancellationToken).ConfigureAwait(false));
         await watch.RunAsync(_ => (watch.IsRefreshed ? progress : null)?.Report([.. watch.Jobs]), cancellationToken)
             .ConfigureAwait(false);
         return watch.Jobs;
@@ -300,12 +308,20 @@ public sealed partial class WiberClient
     internal async Task<JobPage> ReadJobsAsync(
         string queue, JobRange[] jobs, TimeSpan wait, bool includesOutput, CancellationToken cancellationToken)
     {
-        string action = string.Create(
-            CultureInfo.InvariantCulture,
-            $"status?waitMs={(long)wait.TotalMilliseconds}{(includesOutput ? "&output=true" : "")}");
-        JobPage page = await PostJobsAsync(queue, action, jobs, wait, cancellationToken).ConfigureAwait(false);
+        JobPage page = await PostJobsAsync(queue, StatusAction(wait, includesOutput), jobs, wait, cancellationToken).ConfigureAwait(false);
         return page.Jobs.Count > 0 && page.Jobs.Count <= jobs.Length ? page : throw NotOfThisApi(null);
     }
+
+    /// <summary>Waits until any of up to 1,000 single jobs has ended or fails, or until the next call with the same ID.</summary>
+    internal async Task<JobPage> WatchJobsAsync(string queue, JobRange[] jobs, string id, TimeSpan wait, bool includesOutput)
+    {
+        JobPage page = await PostJobsAsync(queue, $"{StatusAction(wait, includesOutput)}&watch={id}", jobs, wait, CancellationToken.None)
+            .ConfigureAwait(false);
+        return page.Indexes?.Count == page.Jobs.Count ? page : throw NotOfThisApi(null);
+    }
+
+    private static string StatusAction(TimeSpan wait, bool includesOutput) => string.Create(
+        CultureInfo.InvariantCulture, $"status?waitMs={(long)wait.TotalMilliseconds}{(includesOutput ? "&output=true" : "")}");
 
     private static string Pair(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
 

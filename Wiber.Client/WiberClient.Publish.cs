@@ -43,10 +43,11 @@ public sealed partial class WiberClient
         int? partition = null,
         CancellationToken cancellationToken = default) => ClientTelemetry.RecordsSend
             ? RecordPublishAsync(topic, messages, acks, partition, cancellationToken)
-            : PublishCoreAsync(topic, messages, acks, partition, cancellationToken);
+            : PublishCoreAsync(topic, messages, acks, partition, queue: null, cancellationToken);
 
     private async Task<IReadOnlyList<PublishAnswer>> PublishCoreAsync(
-        string topic, IReadOnlyList<OutgoingMessage> messages, Acks? acks, int? partition, CancellationToken cancellationToken)
+        string topic, IReadOnlyList<OutgoingMessage> messages, Acks? acks, int? partition, QueueRoute? queue,
+        CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(messages);
         if (messages.Count == 0)
@@ -54,14 +55,16 @@ public sealed partial class WiberClient
             return [];
         }
 
-        if (messages is [{ FirstTry: null } only] && _options.Kafka is null && _publishing?.Find(PreferredNode) is not null)
+        if (messages is [{ FirstTry: null } only] && _options.Kafka is null
+            && (queue is null ? _publishing?.Find(PreferredNode) is not null : !queue.HasParent))
         {
-            return [await PublishCoreAsync(topic, only, acks, partition, cancellationToken).ConfigureAwait(false)];
+            return [await PublishCoreAsync(topic, only, acks, partition, queue, cancellationToken).ConfigureAwait(false)];
         }
 
         messages = await CorrectAsync(messages, cancellationToken).ConfigureAwait(false);
         MessageBatchWriter batch = TakeBatchWriter();
         bool isEncoded = _options.Kafka is null
+            && queue is not { HasParent: true }
             && _options.Time.NowMs() >= Volatile.Read(ref _jsonOnlyUntil)
             && EncodedBody.TryEncode(topic, messages, batch);
         long? expectedOffset = isEncoded ? null : FindExpectedOffset(messages);
@@ -71,7 +74,7 @@ public sealed partial class WiberClient
         IReadOnlyList<PublishAnswer> answers = await SendNumberedAsync(
             messages,
             partition,
-            identity => ToMessages(topic, acks, identity, body, expectedOffset) with { Fallback = isEncoded ? UseJson : null },
+            identity => ToMessages(topic, acks, queue, identity, body, expectedOffset) with { Fallback = isEncoded ? UseJson : null },
             answer => ReadAnswers(answer.Answer, topic, messages, isEncoded ? body : null),
             cancellationToken).ConfigureAwait(false);
         ReturnBatchWriter(batch);
@@ -79,17 +82,24 @@ public sealed partial class WiberClient
 
         PublishBody UseJson()
         {
-            Volatile.Write(ref _jsonOnlyUntil, _options.Time.NowMs() + JsonOnlyMs);
+            if (queue is null)
+            {
+                Volatile.Write(ref _jsonOnlyUntil, _options.Time.NowMs() + JsonOnlyMs);
+            }
+
             isEncoded = false;
             return PublishBody.Of(messages);
         }
     }
 
     private ApiRequest ToMessages(
-        string topic, Acks? acks, PublishIdentity identity, PublishBody body, long? expectedOffset = null) => new()
+        string topic, Acks? acks, QueueRoute? queue, PublishIdentity identity, PublishBody body, long? expectedOffset) => new()
     {
         Method = HttpMethod.Post,
-        PathAndQuery = $"{TopicPath(topic)}/messages{Query(acks, identity.Partition, expectedOffset)}",
+        PathAndQuery = queue?.Use(identity) ?? $"{TopicPath(topic)}/messages{Query(acks, identity.Partition, expectedOffset)}",
+
+        // An encoded batch names its topic, and a queue that was declared after its workers can have a topic of another name.
+        FallbackCode = queue is null ? null : "invalid_message",
         Body = body.Bytes,
         ContentType = body.ContentType,
         Identity = identity,

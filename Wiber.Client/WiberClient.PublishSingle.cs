@@ -42,22 +42,22 @@ public sealed partial class WiberClient
         int? partition = null,
         CancellationToken cancellationToken = default) => ClientTelemetry.RecordsSend
             ? RecordPublishAsync(topic, message, acks, partition, cancellationToken)
-            : PublishCoreAsync(topic, message, acks, partition, cancellationToken);
+            : PublishCoreAsync(topic, message, acks, partition, queue: null, cancellationToken);
 
     private async Task<PublishAnswer> PublishCoreAsync(
-        string topic, OutgoingMessage message, Acks? acks, int? partition, CancellationToken cancellationToken)
+        string topic, OutgoingMessage message, Acks? acks, int? partition, QueueRoute? queue, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(message);
         if (_options.Kafka is not null)
         {
-            return (await PublishCoreAsync(topic, [message], acks, partition, cancellationToken).ConfigureAwait(false))[0];
+            return (await PublishCoreAsync(topic, [message], acks, partition, queue, cancellationToken).ConfigureAwait(false))[0];
         }
 
         if (message.FirstTry is not null || (_options.CorrectTimestamps && IsToCorrect(message)))
         {
             IReadOnlyList<OutgoingMessage> corrected = await CorrectAsync([message], cancellationToken).ConfigureAwait(false);
             return await SendNumberedAsync(
-                corrected, partition, DescribeSingle(topic, corrected[0], acks, first: null), ReadSingle, cancellationToken)
+                corrected, partition, DescribeSingle(topic, corrected[0], acks, queue, first: null), ReadSingle, cancellationToken)
                 .ConfigureAwait(false);
         }
 
@@ -80,10 +80,11 @@ public sealed partial class WiberClient
             }
 
             cancellationToken.ThrowIfCancellationRequested();
+            var header = new PublishFrameRequest(0, acks, partition is not null, LeaderWaitMs: 0) { IsJob = queue is not null };
             if (connection is not null
                 && acks is not (< Acks.Quorum or > Acks.None)
                 && SingleMessage.TryEncode(topic, message, identity, s_single ??= new MessageBatchWriter())
-                && connection.TryPublish(s_single, topic, acks, partition is not null, start, cancellationToken) is { } trying)
+                && connection.TryPublish(s_single, topic, header, start, cancellationToken) is { } trying)
             {
                 ClientTelemetry.NoteServer(connection.Node);
                 first = (connection.Node, await trying.ConfigureAwait(false));
@@ -101,14 +102,16 @@ public sealed partial class WiberClient
             return published;
         }
 
+        // A publish connection accepts only the usual job. The queue's route decides about any other.
+        first = queue is not null && first?.Attempt.Outcome == AttemptOutcome.Refused ? null : first;
         return await SendOpenAsync(
-            [message], window, identity, DescribeSingle(topic, message, acks, first), ReadSingle, start, cancellationToken)
+            [message], window, identity, DescribeSingle(topic, message, acks, queue, first), ReadSingle, start, cancellationToken)
             .ConfigureAwait(false);
     }
 
     private Func<PublishIdentity, ApiRequest> DescribeSingle(
-        string topic, OutgoingMessage message, Acks? acks, (Uri Node, Attempt Attempt)? first) =>
-        identity => ToMessages(topic, acks, identity, PublishBody.Of(message), message.ExpectedOffset) with { First = first };
+        string topic, OutgoingMessage message, Acks? acks, QueueRoute? queue, (Uri Node, Attempt Attempt)? first) =>
+        identity => ToMessages(topic, acks, queue, identity, PublishBody.Of(message), message.ExpectedOffset) with { First = first };
 
     private static PublishAnswer ReadSingle(Attempt answer) => Read(answer.Answer, WiberJsonContext.Default.PublishAnswer);
 }

@@ -81,17 +81,22 @@ public sealed partial class WiberClient
         string queue, ParentJob parent, IEnumerable<ChildJob> jobs, CancellationToken cancellationToken)
     {
         ArgumentException.ThrowIfNullOrEmpty(parent.Name, nameof(parent));
-        QueueDescription declared = await GetQueueAsync(queue, cancellationToken).ConfigureAwait(false);
         var handles = new List<JobHandle>();
         var dropped = new DroppedDuplicates();
         foreach (List<ChildJob> request in SplitIntoRequests(jobs))
         {
             PublishAnswer[] results =
-                [.. await PublishJobsAsync(declared, parent, request.ConvertAll(job => job.Message), cancellationToken)
+                [.. await PublishJobsAsync(queue, parent, request.ConvertAll(job => job.Message), cancellationToken)
                     .ConfigureAwait(false)];
             await AcceptEarlierJobsAsync(request, results, cancellationToken).ConfigureAwait(false);
             dropped.Add(results);
             handles.AddRange(results.Select(result => new JobHandle(this, queue, result)));
+        }
+
+        if (handles.Count == 0)
+        {
+            // A mistyped queue fails on a night without children too.
+            await GetQueueAsync(queue, cancellationToken).ConfigureAwait(false);
         }
 
         return dropped.ChildProblem is { } problem

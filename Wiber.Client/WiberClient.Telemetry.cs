@@ -8,11 +8,11 @@ public sealed partial class WiberClient
 {
     private Task<PublishAnswer> RecordPublishAsync(
         string topic, OutgoingMessage message, Acks? acks, int? partition, CancellationToken cancellationToken) =>
-        ClientTelemetry.SendAsync(topic, [message], traced => PublishCoreAsync(topic, traced[0], acks, partition, cancellationToken));
+        ClientTelemetry.SendAsync(topic, [message], traced => PublishCoreAsync(topic, traced[0], acks, partition, queue: null, cancellationToken));
 
     private Task<IReadOnlyList<PublishAnswer>> RecordPublishAsync(
         string topic, IReadOnlyList<OutgoingMessage> messages, Acks? acks, int? partition, CancellationToken cancellationToken) =>
-        ClientTelemetry.SendAsync(topic, messages, traced => PublishCoreAsync(topic, traced, acks, partition, cancellationToken));
+        ClientTelemetry.SendAsync(topic, messages, traced => PublishCoreAsync(topic, traced, acks, partition, queue: null, cancellationToken));
 
     private Task<BatchPublishAnswer> RecordPublishBatchAsync(
         string topic, int partition, IReadOnlyList<OutgoingMessage> messages, Acks? acks, CancellationToken cancellationToken) =>

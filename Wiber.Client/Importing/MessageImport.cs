@@ -88,7 +88,7 @@ public sealed class MessageImport(string topic)
         var sender = new LineSender(
             (messages, token) => Queue is null
                 ? client.PublishAsync(topic, messages, Acks, Partition, token)
-                : client.PublishJobsAsync(Queue, Parent, messages, token),
+                : client.PublishJobsAsync(Queue.Queue, Parent, messages, token),
             format,
             acknowledged)
         {

@@ -22,6 +22,7 @@ namespace Wiber.Client.Messages;
 /// The client chooses the request numbers. Responses carry them back and can arrive in any order.
 /// If the upgrade response has the header <c>Wiber-Trace</c>, a request may add 2 to byte 9. Its batch then follows a u16 length
 /// and a W3C trace context in ASCII: the 55 characters of <c>traceparent</c>, and then <c>tracestate</c>.
+/// If it has <c>Wiber-Jobs</c>, a request may add 4. The node then stores the message only if its topic is a declared queue.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class PublishFrame
@@ -45,9 +46,11 @@ public static class PublishFrame
     public const int RequestBytesMax = RequestHeaderBytes + (2 * MessageBatchLimits.PayloadBytesMax);
 
     internal const string TraceHeader = "Wiber-Trace";
+    internal const string JobsHeader = "Wiber-Jobs";
 
     private const byte PartitionFlag = 1;
     private const byte TraceFlag = 2;
+    private const byte JobFlag = 4;
     private const int TraceParentChars = 55;
     private const int TraceStateCharsMax = 512;
     private const int StoredHeaderBytes = 33;
@@ -62,7 +65,7 @@ public static class PublishFrame
         BinaryPrimitives.WriteInt32LittleEndian(target, RequestHeaderBytes - LengthBytes + batch.Length);
         BinaryPrimitives.WriteUInt32LittleEndian(target[4..], request.Number);
         target[8] = request.Acks is { } acks ? (byte)(acks + 1) : (byte)0;
-        target[9] = request.HasPartition ? PartitionFlag : (byte)0;
+        target[9] = (byte)((request.HasPartition ? PartitionFlag : 0) | (request.IsJob ? JobFlag : 0));
         BinaryPrimitives.WriteUInt16LittleEndian(target[10..], (ushort)Math.Min(request.LeaderWaitMs, ushort.MaxValue));
         BinaryPrimitives.WriteUInt32LittleEndian(target[12..], Crc32C.Compute(batch));
     }
@@ -73,7 +76,7 @@ public static class PublishFrame
         request = default;
         batch = default;
         if (frame.Length < RequestHeaderBytes - LengthBytes || frame[4] > (byte)Acks.None + 1
-            || frame[5] > (PartitionFlag | TraceFlag))
+            || frame[5] > (PartitionFlag | TraceFlag | JobFlag))
         {
             return false;
         }
@@ -83,7 +86,10 @@ public static class PublishFrame
             BinaryPrimitives.ReadUInt32LittleEndian(frame),
             frame[4] == 0 ? null : (Acks)(frame[4] - 1),
             (frame[5] & PartitionFlag) != 0,
-            BinaryPrimitives.ReadUInt16LittleEndian(frame[6..]));
+            BinaryPrimitives.ReadUInt16LittleEndian(frame[6..]))
+        {
+            IsJob = (frame[5] & JobFlag) != 0,
+        };
         if ((frame[5] & TraceFlag) != 0)
         {
             if (!BinaryPrimitives.TryReadUInt16LittleEndian(batch, out ushort chars)
@@ -220,6 +226,9 @@ public readonly record struct PublishFrameRequest(uint Number, Acks? Acks, bool 
 {
     /// <summary>The caller's trace context, or null.</summary>
     internal string? Trace { get; init; }
+
+    /// <summary>Whether the batch's topic must be a declared queue.</summary>
+    internal bool IsJob { get; init; }
 }
 
 /// <summary>Represents the header common to all responses.</summary>

@@ -34,6 +34,9 @@ internal sealed record ApiRequest
     /// </summary>
     public Func<PublishBody>? Fallback { get; init; }
 
+    /// <summary>A further rejection that <see cref="Fallback"/> can avoid, or null.</summary>
+    public string? FallbackCode { get; init; }
+
     /// <summary>What came of it already at a node, without a request of its own; null if nothing was tried.</summary>
     public (Uri Node, Attempt Attempt)? First { get; init; }
 

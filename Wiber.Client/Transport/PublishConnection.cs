@@ -73,22 +73,24 @@ internal sealed class PublishConnection : IDisposable
     /// <summary>Whether the node has sent <see cref="PublishFrame.TraceHeader"/>.</summary>
     public bool AcceptsTrace { get; init; }
 
-    /// <summary>Publishes a message. Returns null if the connection is already broken.</summary>
+    /// <summary>Whether the node has sent <see cref="PublishFrame.JobsHeader"/>.</summary>
+    public bool AcceptsJobs { get; init; }
+
+    /// <summary>Publishes a message. Returns null if the connection is already broken, or the node cannot check a job's queue.</summary>
     /// <param name="message">A batch with the message, which is copied.</param>
     /// <param name="topic">Its topic.</param>
-    /// <param name="acks">The acknowledgement level; null for the topic's.</param>
-    /// <param name="hasPartition">Whether the caller has chosen the batch's partition.</param>
+    /// <param name="header">The request, without its number and trace context.</param>
     /// <param name="start">When the call began, from which its deadline counts.</param>
     /// <param name="cancellationToken">Ends the wait. The message may be stored.</param>
     public ValueTask<Attempt>? TryPublish(
-        MessageBatchWriter message, string topic, Acks? acks, bool hasPartition, long start, CancellationToken cancellationToken)
+        MessageBatchWriter message, string topic, PublishFrameRequest header, long start, CancellationToken cancellationToken)
     {
         var pending = new PendingMessage(this, topic, start);
         string? trace = AcceptsTrace ? PublishFrame.FormatTrace(Activity.Current) : null;
         bool isDeferred;
         lock (_gate)
         {
-            if (_isBroken)
+            if (_isBroken || (header.IsJob && !AcceptsJobs))
             {
                 return null;
             }
@@ -102,8 +104,7 @@ internal sealed class PublishConnection : IDisposable
             }
 
             _pending.Add(++_lastNumber, pending);
-            var request = new PublishFrameRequest(_lastNumber, acks, hasPartition, LeaderWaitMs: 0) { Trace = trace };
-            PublishFrame.WriteRequest(_next, request, message.Body.Span);
+            PublishFrame.WriteRequest(_next, header with { Number = _lastNumber, Trace = trace }, message.Body.Span);
 
             // Responses arrive in bursts. A write that is queued after their continuations carries all their next messages.
             isDeferred = Thread.CurrentThread.IsThreadPoolThread && _pending.Count + Volatile.Read(ref _resuming) > 1;

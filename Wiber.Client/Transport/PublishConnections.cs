@@ -82,6 +82,7 @@ internal sealed class PublishConnections(RequestSender sender, WiberClientOption
                 connection = new PublishConnection(stream, meter, node, route, sender.Policy, options)
                 {
                     AcceptsTrace = response.Headers.Contains(PublishFrame.TraceHeader),
+                    AcceptsJobs = response.Headers.Contains(PublishFrame.JobsHeader),
                 };
             }
             else

@@ -59,8 +59,8 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
             connection.ConfigOrAddresses,
             async (messages, token) => (++requests, partition, messages) switch
             {
-                _ when queue is not null && (parent is not null || messages.Any(message => message.IsDelayed)) =>
-                    await connection.Client.PublishJobsAsync(queue, parent, messages, token).ConfigureAwait(false),
+                _ when queue is not null =>
+                    await connection.Client.PublishJobsAsync(queue.Queue, parent, messages, token).ConfigureAwait(false),
                 (1, null, [{ Key: null, KeyBytes: null } first]) =>
                     [await connection.LoopRouter.PublishAsync(topic, first, acks, token).ConfigureAwait(false)],
                 (_, _, [var only]) => [await connection.Client.PublishAsync(topic, only, acks, partition, token).ConfigureAwait(false)],

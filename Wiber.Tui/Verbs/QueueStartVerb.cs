@@ -138,7 +138,7 @@ internal static class QueueStartVerb
         };
         if (await SendVerb.ReadSingleAsync(context, send, import) is { } single)
         {
-            await acknowledged(await client.PublishJobsAsync(queue, parent, [single], context.CancellationToken));
+            await acknowledged(await client.PublishJobsAsync(queue.Queue, parent, [single], context.CancellationToken));
             return;
         }
 

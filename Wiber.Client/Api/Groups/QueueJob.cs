@@ -166,4 +166,9 @@ public sealed class JobPage
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal IReadOnlyList<JobOutput>? Outputs { get; set; }
+
+    /// <summary>The index of each job in the request of a watch; otherwise null.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal IReadOnlyList<int>? Indexes { get; set; }
 }

@@ -107,7 +107,7 @@ public sealed record QueueDescription
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Warning { get; init; }
 
-    /// <summary>Whether delayed messages wait for the queue's topic. Only the queue's route compares a job's ID with theirs.</summary>
+    /// <summary>Whether delayed messages wait for the queue's topic. Clients of 0.7.0 choose their route by it.</summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     internal bool HasDelayedMessages { get; init; }

@@ -243,7 +243,9 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
             try
             {
                 // Jobs that end promptly show that there is a worker.
-                watch = new(reader, await ReadAsync(jobs, token).ConfigureAwait(false))
+                watch = new(
+                    reader,
+                    await reader.TryBeginAsync(jobs, token).ConfigureAwait(false) ?? await ReadAsync(jobs, token).ConfigureAwait(false))
                 {
                     OnIdle = RequiresQueue ? null : CheckWorkerAsync,
                 };
@@ -332,7 +334,9 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         limit.Restart(timeout ?? Timeout.InfiniteTimeSpan);
         using var ended = new CancellationTokenSource();
         var pauses = new PauseWatch(client, queue, Warn);
-        Task watching = pauses.RunAsync(ended.Token);
+        
+        // Only a warning or a timeout can report a pause.
+        Task watching = Warn is null && timeout is null ? Task.CompletedTask : pauses.RunAsync(ended.Token);
         try
         {
             return await wait(limit.Token).ConfigureAwait(false);

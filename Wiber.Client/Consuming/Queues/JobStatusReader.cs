@@ -6,12 +6,13 @@ namespace Wiber.Client.Consuming.Queues;
 
 /// <summary>
 /// Sends the long polls of one wait, and reads outputs in batches. Nodes of 0.6.0 reject both, so there it polls, and reads each
-/// output separately. Thread-safe.
+/// output separately. A wait for a single job uses <see cref="SharedJobPolls"/> instead, until that declines it. Thread-safe.
 /// </summary>
 internal sealed class JobStatusReader(WiberClient client, string queue)
 {
     private const int SeparateReadsMax = 16;
 
+    private volatile bool _isShared;
     private volatile bool _isOlderNode;
     private volatile bool _readsSeparately;
     private volatile JobPage? _lastPoll;
@@ -29,6 +30,15 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
     public Task<IReadOnlyList<QueueJob>> ReadAsync(QueueJob[] jobs, CancellationToken cancellationToken) =>
         client.SendJobsAsync(queue, "status", jobs.Select(job => job.ToRange()), cancellationToken);
 
+    /// <summary>Begins a wait for a single job with a long poll, and returns its state. Returns null for any other wait.</summary>
+    public async Task<IReadOnlyList<QueueJob>?> TryBeginAsync(IReadOnlyList<JobRange> jobs, CancellationToken cancellationToken)
+    {
+        _isShared = jobs is [{ Count: null or 1, Topic: not PlannedDelivery.WaitingTopic }];
+        return _isShared
+            ? await TryShareAsync(jobs[0] with { Count = null }, ExpectsOutput, JobWatch.FirstWait, cancellationToken).ConfigureAwait(false)
+            : null;
+    }
+
     /// <summary>
     /// Waits until the first job has ended or fails, and returns the jobs up to the next unfinished one, or more.
     /// </summary>
@@ -36,6 +46,13 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
     public async Task<IReadOnlyList<QueueJob>?> TryWaitAsync(
         QueueJob[] jobs, TimeSpan timeout, CancellationToken cancellationToken)
     {
+        bool includesOutput = ExpectsOutput && !_readsSeparately && jobs is [{ HasFailed: false }];
+        if (_isShared
+            && await TryShareAsync(jobs[0].ToRange(), includesOutput, timeout, cancellationToken).ConfigureAwait(false) is { } shared)
+        {
+            return shared;
+        }
+
         if (_isOlderNode || !await TryEnterAsync(timeout, cancellationToken).ConfigureAwait(false))
         {
             return null;
@@ -43,7 +60,6 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
 
         try
         {
-            bool includesOutput = ExpectsOutput && !_readsSeparately && jobs is [{ HasFailed: false }];
             _lastPoll = await TryReadAsync(jobs, timeout, includesOutput, cancellationToken).ConfigureAwait(false);
             return _lastPoll?.Jobs;
         }
@@ -74,6 +90,14 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
         Task<JobOutput?> ReadSeparatelyAsync(QueueJob job) => KeepsOutput || job.LastAttempt is not null
             ? client.GetLastOutputAsync(job, cancellationToken)
             : Task.FromResult<JobOutput?>(null);
+    }
+
+    private async Task<IReadOnlyList<QueueJob>?> TryShareAsync(
+        JobRange job, bool includesOutput, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        JobPage? page = await client.SharedJobPolls.TryWaitAsync(queue, job, includesOutput, timeout, cancellationToken).ConfigureAwait(false);
+        (_lastPoll, _isShared) = (page, page is not null);
+        return page?.Jobs;
     }
 
     private async Task<bool> TryEnterAsync(TimeSpan timeout, CancellationToken cancellationToken)

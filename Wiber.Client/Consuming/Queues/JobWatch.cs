@@ -40,6 +40,9 @@ internal sealed class JobWatch
         }
     }
 
+    /// <summary>How long a job has to end before its wait reports another state.</summary>
+    public static TimeSpan FirstWait => TimeSpan.FromMilliseconds(WaitMsMin);
+
     /// <summary>The last known state of each job, in the given order.</summary>
     public IReadOnlyList<QueueJob> Jobs => _jobs;
 

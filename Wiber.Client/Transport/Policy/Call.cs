@@ -125,7 +125,8 @@ internal sealed partial class Call
 
     private CallStep Reject(Attempt attempt, WiberApiException error)
     {
-        if (error.Status == (int)HttpStatusCode.UnsupportedMediaType && Request.Fallback?.Invoke() is { } body)
+        if ((error.Status == (int)HttpStatusCode.UnsupportedMediaType || error.Code == Request.FallbackCode)
+            && Request.Fallback?.Invoke() is { } body)
         {
             Request = Request with { Body = body.Bytes, ContentType = body.ContentType, Fallback = null, LeaderWait = TimeSpan.Zero };
             return new CallStep();

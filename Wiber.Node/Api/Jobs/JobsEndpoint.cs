@@ -26,6 +26,8 @@ internal sealed class JobsEndpoint(
     MessageBroker broker, Leadership leadership, NodeLimits limits, ClockSynchronizer clocks,
     ProgressTable progressTable, ReadGate gate, JobSteering steering, DelayedMessages delayedMessages, CancellationToken stopping)
 {
+    private readonly ReplaceablePolls _watches = new();
+
     public async Task HandleListAsync(HttpContext context)
     {
         HttpRequest request = context.Request;
@@ -38,8 +40,11 @@ internal sealed class JobsEndpoint(
         await WriteAsync(context, new DelayedJobs(broker, delayedMessages, reader, Caller.Of(request)).Append(page, query, from, limit));
     }
 
-    public Task HandleStatusAsync(HttpContext context) =>
-        HandleAsync(context, cancels: false, change: null, JobStatusQuery.Parse(context.Request, broker, stopping));
+    public async Task HandleStatusAsync(HttpContext context)
+    {
+        using var query = JobStatusQuery.Parse(context.Request, broker, _watches, stopping);
+        await HandleAsync(context, cancels: false, change: null, query);
+    }
 
     public Task HandleCancelAsync(HttpContext context) =>
         HandleAsync(context, cancels: true, (queue, jobs) => steering.CancelAsync(context.Request, queue, jobs));
@@ -64,6 +69,12 @@ internal sealed class JobsEndpoint(
         JobReader reader = await OpenAsync(context);
         var delayed = new DelayedJobs(broker, delayedMessages, reader, Caller.Of(context.Request));
         JobRange[] ranges = [.. wanted.Jobs.Select(delayed.Complete)];
+        if (query?.Indexes is not null && ranges.Any(delayed.IsDelayed))
+        {
+            throw new ProblemException(GroupProblems.Invalid(
+                $"a watch cannot have a position in {PlannedDelivery.WaitingTopic}; read its state without \"watch\""));
+        }
+
         if (change is not null)
         {
             steering.Log(context.Request, "cancelled", reader.Queue, await delayed.AdoptAsync(context, ranges, cancels));
@@ -78,7 +89,8 @@ internal sealed class JobsEndpoint(
             from _ in Enumerable.Range(0, each.Delivered?.Count ?? 1)
             select each.Undelivered ?? (states.Count > 0 ? states.Dequeue() : null);
         using MemoryUse held = limits.AnswerBytes.Hold(Caller.Of(context.Request).Grant?.Name, query?.OutputBytes ?? 0);
-        await WriteAsync(context, new JobPage { Jobs = [.. jobs.TakeWhile(job => job is not null)!], Outputs = query?.Outputs });
+        await WriteAsync(
+            context, new JobPage { Jobs = [.. jobs.TakeWhile(job => job is not null)!], Outputs = query?.Outputs, Indexes = query?.Indexes });
     }
 
     /// <summary>Returns the state of each job after the change.</summary>

@@ -32,7 +32,7 @@ internal sealed class QueuesEndpoint(
     {
         Query.AllowOnly(context.Request, "parent", "after");
         Caller.Of(context.Request).Require(ClientAction.DescribeGroup, GroupPath.Group(context));
-        await publish.StartJobsAsync(context, (await FindAsync(context)).Topic, await FindParentAsync(context));
+        await publish.StartJobsAsync(context, (await FindAsync(context)).Topic, FindParent(context));
     }
 
     public Task HandleDeclareAsync(HttpContext context)
@@ -79,9 +79,12 @@ internal sealed class QueuesEndpoint(
     {
         (Caller caller, string name) = (Caller.Of(context.Request), GroupPath.Group(context));
         await leadership.RequireAsync(context.Request);
+
+        // A new leader may not have applied the declaration or the deletion yet.
+        await gate.ConfirmTermAsync(context.RequestAborted);
         if (broker.Jobs.FindPolicy(name) is null)
         {
-            // A new leader may not have applied the declaration yet.
+            // A deposed leader misses later declarations.
             await gate.ConfirmAsync(context.RequestAborted);
         }
 
@@ -90,7 +93,7 @@ internal sealed class QueuesEndpoint(
         return queue;
     }
 
-    private async Task<JobParent?> FindParentAsync(HttpContext context)
+    private JobParent? FindParent(HttpContext context)
     {
         (string? parent, string? after) = (Query.Text(context.Request, "parent"), Query.Text(context.Request, "after"));
         if ((parent ?? after) is not { } name)
@@ -104,8 +107,6 @@ internal sealed class QueuesEndpoint(
                 GroupProblems.Invalid("parent and after cannot be used together; after also names the parent"));
         }
 
-        // A new leader may not have applied the parent yet.
-        await gate.ConfirmTermAsync(context.RequestAborted);
         return broker.Supports(ClusterFeature.JobRows)
             ? new RunReader(broker, clocks, Caller.Of(context.Request)).FindParent(name, waits: after is not null)
             : throw new ProblemException(Problem.NotUpgraded(ClusterFeature.JobRows, broker.ClusterVersion));

@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
+using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Watching;
@@ -22,7 +23,7 @@ namespace Wiber.Node.Api.Publishing;
 /// </summary>
 internal sealed class PublishConnectionEndpoint(
     MessageBroker broker, ReplicaLoop loop, Leadership leadership, LogProposer proposer, AdmissionControl admission,
-    NodeLimits limits, FatalErrors fatal, Publisher publisher, RequestKind kind, CancellationToken stopping)
+    NodeLimits limits, FatalErrors fatal, Publisher publisher, PipelinedStarts starts, RequestKind kind, CancellationToken stopping)
 {
     public async Task HandleAsync(HttpContext context)
     {
@@ -40,13 +41,14 @@ internal sealed class PublishConnectionEndpoint(
 
         context.Response.Headers.Upgrade = PublishFrame.Protocol;
         context.Response.Headers[PublishFrame.TraceHeader] = "true";
+        context.Response.Headers[PublishFrame.JobsHeader] = "true";
         Stream stream = await upgrade.UpgradeAsync();
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
 
         // A redirect to the leader must not name the path of the upgrade request.
         Caller caller = Caller.Of(context.Request) with { Request = null };
         var connection = new PublishConnection(
-            broker, loop, leadership, proposer, admission, limits, fatal, publisher, caller, kind,
+            broker, loop, leadership, proposer, admission, limits, fatal, publisher, starts, caller, kind,
             new GatheredOutput(context, stream, ended.Token));
         try
         {
@@ -65,7 +67,8 @@ internal sealed class PublishConnectionEndpoint(
 /// </summary>
 internal sealed class PublishConnection(
     MessageBroker broker, ReplicaLoop loop, Leadership leadership, LogProposer proposer, AdmissionControl admission,
-    NodeLimits limits, FatalErrors fatal, Publisher publisher, Caller caller, RequestKind kind, GatheredOutput output)
+    NodeLimits limits, FatalErrors fatal, Publisher publisher, PipelinedStarts starts, Caller caller, RequestKind kind,
+    GatheredOutput output)
 {
     private const int InputBytes = 16 * 1024;
 
@@ -158,7 +161,7 @@ internal sealed class PublishConnection(
             {
                 Refuse(request.Header.Number, Problem.Overloaded(), null);
             }
-            else if (isLeader && _later.IsCompleted && broker.FindDestination(request.Topic) is { } topic)
+            else if (isLeader && _later.IsCompleted && TryFindTopic(request) is { } topic)
             {
                 if (TryPlace(request, topic, held) is { } message)
                 {
@@ -178,6 +181,9 @@ internal sealed class PublishConnection(
 
         output.Flush();
     }
+
+    private TopicDescription? TryFindTopic(PipelinedRequest request) =>
+        request.Header.IsJob ? starts.TryFindTopic(caller, request.Topic, request.Batch) : broker.FindDestination(request.Topic);
 
     private PipelinedMessage? TryPlace(PipelinedRequest request, TopicDescription topic, LimitUse held)
     {
@@ -207,7 +213,9 @@ internal sealed class PublishConnection(
         {
             await leadership.WaitAsync((ulong)request.Header.LeaderWaitMs, ended);
             leadership.Require(null);
-            TopicDescription topic = await publisher.FindTopicAsync(request.Topic, caller);
+            TopicDescription topic = request.Header.IsJob
+                ? await starts.FindTopicAsync(caller, request.Topic, request.Frame.AsMemory(request.BatchStart), ended)
+                : await publisher.FindTopicAsync(request.Topic, caller);
             if (TryPlace(request, topic, held) is { } message)
             {
                 proposer.ProposeEach([message]);

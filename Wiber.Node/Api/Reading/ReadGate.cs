@@ -24,6 +24,9 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
 
     private ulong _confirmedTerm;
 
+    /// <summary>Whether <see cref="ConfirmTermAsync"/> has nothing to wait for.</summary>
+    public bool IsTermConfirmed => Volatile.Read(ref _confirmedTerm) == loop.Status.Term.Value;
+
     /// <exception cref="ProblemException">Another node leads, nobody does, or it could not be confirmed in time.</exception>
     public async Task PassAsync(HttpContext context, string consistency)
     {

@@ -20,14 +20,12 @@ internal sealed class WaitEndpoint(
     MessageBroker broker, AdmissionControl admission, NodeLimits limits, StallWatch stall, ReadGate gate,
     CancellationToken stopping)
 {
-    private const int IdCharsMax = 64;
-
     /// <summary>Missing topics are polled, so that invented names cannot use up the node's limit of waiting readers.</summary>
     private const int MissingTopicPollMs = 100;
 
     private static readonly byte[] CorrelationHeader = Encoding.UTF8.GetBytes(ReplyHeaders.CorrelationId);
 
-    private readonly Dictionary<(string? Token, string Id), TaskCompletionSource> _running = [];
+    private readonly ReplaceablePolls _polls = new();
 
     public async Task HandleAsync(HttpContext context)
     {
@@ -41,33 +39,13 @@ internal sealed class WaitEndpoint(
         limits.RequireAnswerRoom(caller);
         using MemoryUse held = limits.AnswerBytes.Hold(caller.Grant?.Name, reads.Bytes);
 
-        (string?, string) key = (caller.Grant?.Name, request.Id ?? Guid.NewGuid().ToString());
-        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        lock (_running)
+        using ReplaceablePolls.Poll ended = _polls.Begin(caller.Grant?.Name, request.Id ?? Guid.NewGuid().ToString());
+        var response = new WaitResponse(await WaitAsync(context, reads, waitMs, ended), reads.RepliesCursor)
         {
-            _running.GetValueOrDefault(key)?.TrySetResult();
-            _running[key] = ended;
-        }
-
-        try
-        {
-            var response = new WaitResponse(await WaitAsync(context, reads, waitMs, ended), reads.RepliesCursor)
-            {
-                Cursors = reads.Cursors,
-            };
-            await JsonAnswer.WriteAsync(
-                context.Response, json => JsonSerializer.Serialize(json, response, WaitJsonContext.Default.WaitResponse));
-        }
-        finally
-        {
-            lock (_running)
-            {
-                if (_running.GetValueOrDefault(key) == ended)
-                {
-                    _running.Remove(key);
-                }
-            }
-        }
+            Cursors = reads.Cursors,
+        };
+        await JsonAnswer.WriteAsync(
+            context.Response, json => JsonSerializer.Serialize(json, response, WaitJsonContext.Default.WaitResponse));
     }
 
     /// <summary>Each read needs the same right as its fetch.</summary>
@@ -76,8 +54,8 @@ internal sealed class WaitEndpoint(
         WaitedRead[] reads = request.Reads ?? [];
         string? fault = reads.Length is 0 or > WaitRequest.ReadsMax
             ? $"\"reads\" must have 1 to {WaitRequest.ReadsMax} items, but has {reads.Length}"
-            : request.Id?.Length > IdCharsMax
-            ? $"\"id\" has {request.Id.Length} characters, which exceeds the limit of {IdCharsMax}"
+            : request.Id?.Length > ReplaceablePolls.IdCharsMax
+            ? $"\"id\" has {request.Id.Length} characters, which exceeds the limit of {ReplaceablePolls.IdCharsMax}"
             : Array.FindIndex(reads, each => each?.Topic is null) is >= 0 and var unnamed
             ? $"the field \"reads[{unnamed}].topic\" is missing"
             : Array.FindIndex(reads, each => each.Partition < 0) is >= 0 and var negative

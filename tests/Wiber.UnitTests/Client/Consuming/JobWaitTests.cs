@@ -127,6 +127,75 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
         Assert.Equal(["1 done", "2 done", "0 cancelled"], order);
     }
 
+    [Fact]
+    public async Task A_watch_returns_only_the_jobs_that_have_ended_and_the_next_one_replaces_it()
+    {
+        JobRange[] jobs = await StartAsync(5);
+        Task<JobPage>[] watches = [.. Enumerable.Range(0, 2).Select(_ => _client.WatchJobsAsync(_queue, jobs, _queue, Minute, false))];
+        Task<JobPage> replaced = await Task.WhenAny(watches).WaitAsync(Minute / 2);
+
+        await _client.CancelJobsAsync(_queue, [jobs[3]]);
+
+        JobPage woken = await watches.Single(each => each != replaced);
+        Assert.Empty((await replaced).Jobs);
+        Assert.Equal((3, 3L, "cancelled"), (Assert.Single(woken.Indexes!), woken.Jobs[0].Offset, woken.Jobs[0].State));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Callers_share_their_requests_unless_the_node_is_older_and_each_gets_its_own_output(bool isOlderNode)
+    {
+        JobRange[] jobs = await StartAsync(isOlderNode ? 30 : 1_200);
+        await using FakeApiNode proxy = await FakeApiNode.StartAsync((context, body) =>
+        {
+            _requests.Enqueue(context.Request.QueryString.Value ?? "");
+            return isOlderNode && context.Request.Query.ContainsKey("watch")
+                ? FakeApiNode.ProblemAsync(context, 400, "invalid_argument")
+                : FakeApiNode.ForwardAsync(context, body, node.Http);
+        });
+        using var reader = new WiberClient([proxy.Uri], LongTimeouts.Client);
+        Task<(QueueJob Job, JobOutput? Output)>[] waits =
+            [.. jobs.Select(job => reader.ReceiveJobsAsync(_queue, [job], _deadline.Token).SingleAsync().AsTask())];
+
+        await using GroupConsumer worker = await WorkAsync(job => job.WriteOutput($"row {job.Offset}"));
+
+        Assert.Equal(jobs.Select(job => $"row {job.Offset}\n"), (await Task.WhenAll(waits)).Select(each => each.Output?.GetText()));
+        int ownPolls = _requests.Count(query => query.StartsWith("?waitMs=", StringComparison.Ordinal)
+            && !query.StartsWith("?waitMs=0", StringComparison.Ordinal) && !query.Contains("watch=", StringComparison.Ordinal));
+        Assert.True(isOlderNode || ownPolls == 0, $"{ownPolls} waits had a long poll of their own");
+    }
+
+    [Fact]
+    public async Task A_wait_that_joins_a_shared_poll_ends_with_its_job_and_needs_no_timeout()
+    {
+        JobRange[] jobs = await StartAsync(2);
+        await using FakeApiNode proxy = await StartProxyAsync(isOlderNode: false);
+        using var reader = new WiberClient([proxy.Uri], LongTimeouts.Client);
+        Task<JobPage?> WaitAsync(JobRange job) => reader.SharedJobPolls.TryWaitAsync(_queue, job, false, 5 * Minute, _deadline.Token);
+
+        Task<JobPage?> first = WaitAsync(jobs[0]);
+        await ScriptedGroupNode.WaitAsync(() => _requests.Any(path => path.Contains("watch=", StringComparison.Ordinal)), "the poll");
+        Task<JobPage?> second = WaitAsync(jobs[1]);
+        await _client.CancelJobsAsync(_queue, [jobs[1]]);
+
+        Assert.True(await second is { Jobs: [{ Offset: 1, State: "cancelled" }] });
+        Assert.False(first.IsCompleted);
+    }
+
+    [Fact]
+    public async Task An_invalid_position_fails_only_its_own_wait()
+    {
+        JobRange[] jobs = await StartAsync(1);
+        Task<IReadOnlyList<QueueJob>> valid = _client.WaitForJobsAsync(_queue, jobs, null, _deadline.Token);
+
+        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(
+            () => _client.WaitForJobsAsync(_queue, [jobs[0] with { Offset = 7 }], null, _deadline.Token));
+        await _client.CancelJobsAsync(_queue, jobs);
+
+        Assert.Equal(("offset_out_of_range", "cancelled"), (error.Code, (await valid)[0].State));
+    }
+
     private async Task<JobRange[]> StartAsync(int count)
     {
         await _client.CreateQueueAsync(_queue);

@@ -85,12 +85,18 @@ internal sealed class FakeApiNode : IAsyncDisposable
     /// <summary>Passes a request to a real node, and drops the response headers that would reveal that node's address.</summary>
     public static async Task ForwardAsync(HttpContext context, string body, HttpClient node)
     {
+        const string Lines = "application/x-ndjson";
+        bool isLines = context.Request.ContentType == Lines;
         using var request = new HttpRequestMessage(
             new HttpMethod(context.Request.Method), context.Request.Path + context.Request.QueryString)
         {
-            Content = body.Length == 0 ? null : new StringContent(body, null, "application/json"),
+            Content = body.Length == 0 ? null : new StringContent(body, null, isLines ? Lines : "application/json"),
         };
-        request.Headers.TryAddWithoutValidation("Accept", [.. context.Request.Headers.Accept]);
+        foreach (string name in new[] { "Accept", "Wiber-Producer", "Wiber-Sequence" }.Where(context.Request.Headers.ContainsKey))
+        {
+            request.Headers.TryAddWithoutValidation(name, [.. context.Request.Headers[name]]);
+        }
+
         using HttpResponseMessage response = await node.SendAsync(request, context.RequestAborted);
         context.Response.StatusCode = (int)response.StatusCode;
         foreach ((string name, IEnumerable<string> values) in response.Headers.Where(each => each.Key.EndsWith("-Offset", StringComparison.Ordinal)))

@@ -119,6 +119,16 @@ public sealed class PublishConnectionTests : IAsyncLifetime
         Assert.True(_connection.IsBroken);
     }
 
+    [Fact]
+    public void A_node_that_does_not_announce_the_check_of_queues_gets_no_job()
+    {
+        var batch = new MessageBatchWriter();
+        batch.Begin("t", 0, 0, 0);
+        Assert.True(batch.TryAdd(OutgoingMessage.Text("x").ToContent(), out _));
+
+        Assert.False(_connection.TryPublish(batch, "t", new PublishFrameRequest { IsJob = true }, _clock.NowMs(), default).HasValue);
+    }
+
     private async Task<PublishConnection> OpenAsync()
     {
         await TestCluster.WaitUntilAsync(() => Task.FromResult(_connections.Find(_node.Uri) is not null), "a publish connection");
@@ -130,7 +140,7 @@ public sealed class PublishConnectionTests : IAsyncLifetime
         var batch = new MessageBatchWriter();
         batch.Begin("t", 0, 0, 0);
         Assert.True(batch.TryAdd(OutgoingMessage.Text("x").ToContent(), out _));
-        return await _connection.TryPublish(batch, "t", null, false, _clock.NowMs(), default)!.Value.ConfigureAwait(false);
+        return await _connection.TryPublish(batch, "t", default, _clock.NowMs(), default)!.Value.ConfigureAwait(false);
     }
 
     private async Task RespondAsync(uint number = 1)

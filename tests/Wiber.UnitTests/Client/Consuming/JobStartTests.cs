@@ -1,0 +1,112 @@
+using Microsoft.AspNetCore.Http;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Failover;
+
+namespace Wiber.UnitTests.Client.Consuming;
+
+/// <summary>A start is one request, and the node checks the queue with it: on the publish connection, and on the queue's route.</summary>
+public sealed class JobStartTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
+{
+    private readonly WiberClient _client = new([node.Http.BaseAddress!], LongTimeouts.Client);
+    private readonly string _queue = $"q{Guid.NewGuid():N}";
+
+    public void Dispose() => _client.Dispose();
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(10)]
+    public async Task A_start_is_one_request(int count)
+    {
+        await _client.CreateQueueAsync(_queue);
+        await using FakeApiNode proxy = await FakeApiNode.StartAsync((context, body) => FakeApiNode.ForwardAsync(context, body, node.Http));
+        using var client = new WiberClient([proxy.Uri], LongTimeouts.Client);
+
+        IReadOnlyList<JobHandle> jobs = await client.StartJobsAsync(_queue, [.. Enumerable.Repeat<OutgoingMessage>("x", count)]);
+
+        Assert.Equal(count - 1, jobs[^1].Published.Offset);
+        Assert.Equal(
+            [$"/v1/queues/{_queue}/jobs"],
+            proxy.Requests.Select(each => each.Target).Where(target => target.Contains(_queue, StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Concurrent_starts_into_a_deleted_or_mistyped_queue_store_nothing()
+    {
+        await _client.CreateQueueAsync(_queue);
+        int stored = await OpenConnectionAsync();
+        await _client.DeleteGroupAsync(_queue);
+
+        WiberApiException[] errors = await Task.WhenAll(Enumerable.Range(0, 20).Select(
+            i => Assert.ThrowsAsync<WiberApiException>(() => _client.StartJobAsync(i % 2 == 0 ? _queue : $"{_queue}x", "late"))));
+
+        Assert.All(errors, error => Assert.Equal((WiberErrorCodes.UnknownGroup, false), (error.Code, error.MayBeStored)));
+        Assert.Equal(stored, (await _client.PublishAsync(_queue, "next")).Offset);
+        await Assert.ThrowsAsync<WiberApiException>(() => _client.GetTopicAsync($"{_queue}x"));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(100)]
+    public async Task Jobs_reach_a_topic_that_has_another_name_than_its_queue(int count)
+    {
+        string topic = $"{_queue}-topic";
+        await _client.PublishAsync(topic, "first");
+        await _client.JoinGroupAsync(_queue, "w", new GroupJoin { Topics = [topic], Queue = true, SessionTimeoutMs = 120_000 });
+        await _client.AlterQueueAsync(_queue, new QueuePolicy { Attempts = 2 });
+        int stored = 1 + await OpenConnectionAsync();
+
+        IReadOnlyList<JobHandle> jobs = await _client.StartJobsAsync(_queue, [.. Enumerable.Repeat<OutgoingMessage>("x", count)]);
+
+        Assert.Equal((topic, stored + count - 1L), (jobs[^1].Published.Topic, jobs[^1].Published.Offset!.Value));
+        await Assert.ThrowsAsync<WiberApiException>(() => _client.GetTopicAsync(_queue));
+    }
+
+    [Fact]
+    public async Task A_job_with_the_id_of_a_delayed_message_is_its_duplicate()
+    {
+        await _client.CreateQueueAsync(_queue);
+        await OpenConnectionAsync();
+        await _client.PublishAsync(_queue, OutgoingMessage.Text("later") with { Id = "a", Delay = TimeSpan.FromDays(1) });
+
+        JobHandle job = await _client.StartJobAsync(_queue, OutgoingMessage.Text("now") with { Id = "a" });
+
+        Assert.Equal((true, "postponed"), (job.Published.Duplicate, (await job.GetAsync()).State));
+    }
+
+    [Fact]
+    public async Task A_job_has_its_offset_even_if_an_older_node_uses_the_acks_of_the_topic()
+    {
+        await _client.CreateQueueAsync(_queue);
+        await using FakeApiNode proxy = await FakeApiNode.StartAsync((context, body) =>
+        {
+            if (context.Request.Path == $"/v1/queues/{_queue}/jobs")
+            {
+                (context.Request.Path, context.Request.QueryString) = ($"/v1/topics/{_queue}/messages", new QueryString("?acks=leader"));
+            }
+
+            return FakeApiNode.ForwardAsync(context, body, node.Http);
+        });
+        using var client = new WiberClient([proxy.Uri], LongTimeouts.Client);
+
+        JobHandle job = await client.StartJobAsync(_queue, "x");
+
+        Assert.True(job.Published is { Offset: 0, Duplicate: false });
+        Assert.Equal(1, (await _client.PublishAsync(_queue, "next")).Offset);
+    }
+
+    /// <summary>Concurrent starts open the publish connection. Returns their number.</summary>
+    private async Task<int> OpenConnectionAsync()
+    {
+        const int Rounds = 5;
+        const int Callers = 4;
+        for (int i = 0; i < Rounds; i++)
+        {
+            await Task.WhenAll(Enumerable.Range(0, Callers).Select(_ => _client.StartJobAsync(_queue, "x")));
+        }
+
+        return Rounds * Callers;
+    }
+}
