@@ -1,6 +1,7 @@
 using System.Globalization;
 using Wiber.Benchmarks.Everyday;
 using Wiber.Benchmarks.Goals;
+using Wiber.Benchmarks.Jobs;
 using Wiber.Benchmarks.Load;
 using Wiber.Benchmarks.Machine;
 using Wiber.Benchmarks.Pauses;
@@ -61,6 +62,12 @@ internal sealed record BenchmarkOptions
 
           --pauses all|NAME,...      none, crash, freeze, silence, slow-link, hanging-disk, slow-disk, full-disk
 
+        Or it compares job queues: starts, draining, latency and awaited results, with 32 callers and 32 handlers.
+
+          --job-systems all|NAME,... wiber; hosting, which is the same through Wiber.Client.Hosting; wiber-1, which has one node;
+                                     bullmq, which needs node and redis-server; hangfire, which needs PostgreSQL's initdb
+          --jobs N                   the jobs that are started and drained; a quarter as many are awaited, and hangfire gets a tenth (20,000)
+
         Environment variables:
 
           WIBER_NODE                 the wiber-node to measure, such as a native one (that of the build)
@@ -70,6 +77,7 @@ internal sealed record BenchmarkOptions
           WIBER_MODULE               the Wiber.psd1 of the cases (that of the build)
           WIBER_BASELINE_NODE        the wiber-node of wiber-baseline, such as that of the last release
           WIBER_BASELINE_MODULE      the Wiber.psd1 of the same build, for the cases handler, queue and tls
+          BULLMQ_HOME                a folder in which `npm install bullmq ioredis` has run
           KAFKA_HOME                 the folder of Apache Kafka; java must be on the PATH, or its folder in JAVA_HOME
           NATS_SERVER                the nats-server to measure (that on the PATH); nats-sync needs 2.10 or later
         """;
@@ -115,7 +123,10 @@ internal sealed record BenchmarkOptions
     /// <summary>How long the goals saturate a slow link.</summary>
     public TimeSpan SaturationDuration => 30 * Duration;
 
-    public bool HasWorkloads => this is { LinkMegabits: [], Faults: [], Cases: [], Goals: [] };
+    public bool HasWorkloads => this is { LinkMegabits: [], Faults: [], Cases: [], Goals: [], JobSystems: [] };
+
+    /// <summary>The job queues to compare instead of the workloads.</summary>
+    public IReadOnlyList<string> JobSystems { get; init; } = [];
 
     public int CasePayloadBytes { get; init; } = 64;
 
@@ -201,6 +212,10 @@ internal sealed record BenchmarkOptions
                 "--lines" => options with { Lines = [.. value.Split(',').Select(count => (long)Number(name, count, 2, 100_000_000))] },
                 "--links" => options with { LinkMegabits = [.. value.Split(',').Select(rate => Number(name, rate, 0.1, 100))] },
                 "--pauses" => options with { Faults = value == "all" ? Fault.Names : Choices(name, value, Fault.Names) },
+                "--job-systems" => options with
+                {
+                    JobSystems = value == "all" ? JobComparison.Names : Choices(name, value, JobComparison.Names),
+                },
                 "--kills" => options with { Kills = (int)Number(name, value, 1, 100) },
                 "--markdown" => options with { MarkdownFile = value },
                 _ => throw new ArgumentException($"there is no option {name}"),

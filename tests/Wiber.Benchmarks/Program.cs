@@ -3,6 +3,7 @@ using Wiber.Benchmarks;
 using Wiber.Benchmarks.Everyday;
 using Wiber.Benchmarks.Floor;
 using Wiber.Benchmarks.Goals;
+using Wiber.Benchmarks.Jobs;
 using Wiber.Benchmarks.Links;
 using Wiber.Benchmarks.Pauses;
 using Wiber.Benchmarks.Reports;
@@ -79,6 +80,11 @@ try
     {
         return await PauseRun.RunAsync(
             options, [wiber, new NatsSystem(isSynced: false), new NatsSystem(isSynced: true), new EtcdSystem()], stop.Token);
+    }
+
+    if (options.JobSystems.Count > 0)
+    {
+        return await JobComparison.RunAsync(options, stop.Token);
     }
 
     string commandLine = string.Join(' ', args);

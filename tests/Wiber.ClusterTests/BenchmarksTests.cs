@@ -66,6 +66,18 @@ public sealed class BenchmarksTests
         }
     }
 
+    [Fact]
+    public async Task The_comparison_of_job_queues_measures_both_interfaces()
+    {
+        string program = ProgramRun.Locate("tests/Wiber.Benchmarks", "Wiber.Benchmarks");
+
+        ProgramRun run = await ProgramRun.OfAsync(
+            program, ["--job-systems", "hosting,wiber-1", "--jobs", "80", "--rounds", "1"], null, Patience);
+
+        Assert.True(run.ExitCode == 0, run.Output + run.Errors);
+        Assert.Matches(@"\n\| awaited results/s +\| +[\d.,]+ \| +[\d.,]+ \|", run.Output);
+    }
+
     [Theory]
     [InlineData("--systems pulsar", "pulsar")]
     [InlineData("--rounds 0", "--rounds must be 1 to 100")]

@@ -22,6 +22,8 @@ internal sealed class WiberSystem(WiberWay way, string? program = null) : IPause
     /// <summary>Whether all connections use TLS, and clients need a token.</summary>
     public bool IsSecure { get; init; }
 
+    public int NodeCount { get; init; } = 3;
+
     public string Name => way switch
     {
         WiberWay.Http => SystemNames.WiberHttp,
@@ -55,8 +57,8 @@ internal sealed class WiberSystem(WiberWay way, string? program = null) : IPause
     public void Prepare(string folder)
     {
         string file = Path.Combine(folder, ClusterConfig.DefaultFileName);
-        IEnumerable<NodeConfig> nodes = FreePorts.PickNodes(3);
-        nodes = way == WiberWay.Kafka ? nodes.Zip(FreePorts.Pick(3), (node, port) => node with { KafkaPort = port }) : nodes;
+        IEnumerable<NodeConfig> nodes = FreePorts.PickNodes(NodeCount);
+        nodes = way == WiberWay.Kafka ? nodes.Zip(FreePorts.Pick(NodeCount), (node, port) => node with { KafkaPort = port }) : nodes;
         var config = new ClusterConfig("benchmark", file, "data", new RaftOptions(), [.. nodes]);
         (IsSecure ? Secure(config, folder) : config).Save();
     }
