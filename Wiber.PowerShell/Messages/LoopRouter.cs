@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 
 namespace Wiber.PowerShell.Messages;
 
@@ -12,6 +13,28 @@ namespace Wiber.PowerShell.Messages;
 internal sealed class LoopRouter(WiberClient client)
 {
     private readonly ConcurrentDictionary<string, int> _partitions = new(StringComparer.Ordinal);
+
+    /// <summary>
+    /// A start cannot name a partition, and needs none if the topic has only one, as a queue's usually does. A producer's first request
+    /// goes to partition 0 only then.
+    /// </summary>
+    public async Task<PublishAnswer> StartJobAsync(QueueDescription queue, OutgoingMessage job, CancellationToken token)
+    {
+        if (!_partitions.TryGetValue(queue.Topic, out int partition))
+        {
+            client.RenewProducerId();
+        }
+        else if (partition > 0)
+        {
+            // The queue can have been deleted while the cmdlet waited for its input.
+            await client.GetQueueAsync(queue.Queue, token).ConfigureAwait(false);
+            return await PublishAsync(queue.Topic, job, Acks.Quorum, token).ConfigureAwait(false);
+        }
+
+        PublishAnswer result = (await client.StartJobAsync(queue.Queue, job, token).ConfigureAwait(false)).Published;
+        _partitions[queue.Topic] = result.Partition;
+        return result;
+    }
 
     public async Task<PublishAnswer> PublishAsync(string topic, OutgoingMessage message, Acks? acks, CancellationToken token)
     {

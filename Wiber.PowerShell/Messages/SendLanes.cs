@@ -59,6 +59,8 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
             connection.ConfigOrAddresses,
             async (messages, token) => (++requests, partition, messages) switch
             {
+                (1, _, [{ Key: null, KeyBytes: null, IsDelayed: false } first]) when queue is not null && parent is null =>
+                    [await connection.LoopRouter.StartJobAsync(queue, first, token).ConfigureAwait(false)],
                 _ when queue is not null =>
                     await connection.Client.PublishJobsAsync(queue.Queue, parent, messages, token).ConfigureAwait(false),
                 (1, null, [{ Key: null, KeyBytes: null } first]) =>

@@ -1,5 +1,6 @@
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Messages;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;
@@ -8,6 +9,25 @@ namespace Wiber.UnitTests.Module;
 
 public sealed class LoopRouterTests(SingleNode node) : IClassFixture<SingleNode>
 {
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_loop_of_jobs_keeps_its_order_and_fails_once_the_queue_is_deleted(int partitions)
+    {
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
+        await client.CreateTopicAsync(new NewTopic { Topic = $"jobs-{partitions}", Partitions = partitions });
+        QueueDescription queue = await client.CreateQueueAsync($"jobs-{partitions}");
+        var router = new LoopRouter(client);
+
+        for (int i = 0; i < 4; i++)
+        {
+            Assert.Equal(i, (await router.StartJobAsync(queue, "x", CancellationToken.None)).Offset);
+        }
+
+        await client.DeleteGroupAsync(queue.Queue);
+        await Assert.ThrowsAsync<WiberApiException>(() => router.StartJobAsync(queue, "x", CancellationToken.None));
+    }
+
     [Theory]
     [InlineData("delayed", null)]
     [InlineData("duplicates", "same")]
