@@ -129,6 +129,7 @@ public sealed class GroupConsumer : IWiberConsumer
         consumer._keeper.Take(joined, consumer._stop.Token);
         try
         {
+            cancellationToken.ThrowIfCancellationRequested();
             await consumer._idle.CheckAsync(cancellationToken).ConfigureAwait(false);
         }
         catch
@@ -193,9 +194,9 @@ public sealed class GroupConsumer : IWiberConsumer
                 ? null
                 : $"this worker runs none of the jobs that are started in queue {queue}, because it does not read its topic {topic}";
         }
-        catch (WiberApiException)
+        catch (Exception error) when (error is WiberApiException or OperationCanceledException)
         {
-            // The worker has joined, so a missing warning does not stop it.
+            // The worker has joined, so a missing warning does not stop it, and after a cancellation it must leave.
             return null;
         }
     }

@@ -234,9 +234,14 @@ internal sealed class MemberRequests(WiberClient client, string group, GroupCons
     /// <summary>The member's name.</summary>
     public string Member { get; } = options.Member ?? DefaultMemberName.On(Environment.MachineName);
 
+    /// <summary>
+    /// Joins the group. A cancelled request can still reach the node, and its member would hold partitions and block a reset until its
+    /// session expires. A cancellation therefore lets the request complete briefly, so that the caller gets a session that it can leave.
+    /// </summary>
     /// <exception cref="WiberApiException">Refused, or not confirmed in time.</exception>
-    public Task<GroupAssignment> JoinAsync(CancellationToken cancellationToken)
+    public async Task<GroupAssignment> JoinAsync(CancellationToken cancellationToken)
     {
+        cancellationToken.ThrowIfCancellationRequested();
         var join = new GroupJoin
         {
             Topics = options.Topics,
@@ -245,7 +250,16 @@ internal sealed class MemberRequests(WiberClient client, string group, GroupCons
             Queue = options.Queue,
             From = options.Queue && options.Start == FetchStart.Latest ? "latest" : null,
         };
-        return client.JoinGroupAsync(Group, Member, join, cancellationToken);
+        using var grace = new LinkedTimeout(Time, CancellationToken.None);
+        using CancellationTokenRegistration cancelled = cancellationToken.Register(() => grace.Restart(RequestLimits.WaitMax));
+        try
+        {
+            return await client.JoinGroupAsync(Group, Member, join, grace.Token).ConfigureAwait(false);
+        }
+        catch (Exception error) when (error is WiberApiException or OperationCanceledException && cancellationToken.IsCancellationRequested)
+        {
+            throw new OperationCanceledException(cancellationToken);
+        }
     }
 
     /// <summary>Joins only while the queue is declared, because a join creates a missing queue without a policy.</summary>
