@@ -15,6 +15,11 @@ function Get-ModulePath {
     Join-Path $newest.FullName 'Wiber.psd1'
 }
 
+# Returns a PSModulePath in which the name Wiber resolves to the module under test. Its folder may have a subfolder for the version.
+function Get-ModuleSearchPath {
+    ((Get-ModulePath) -replace '[\\/]Wiber([\\/][\d.]+)?[\\/]Wiber\.psd1$') + [IO.Path]::PathSeparator + $env:PSModulePath
+}
+
 # Returns the CLI's program, followed by its leading arguments.
 function Get-CliCommand {
     $start = [Wiber.Client.Processes.ConsoleExecutable]::CreateStart()
@@ -155,6 +160,13 @@ function Stop-Pipeline {
     $clock.Stop()
     $Pipeline.Shell.Dispose()
     $clock.Elapsed.TotalMilliseconds
+}
+
+# Every new process and runspace adds PowerShell's own module folders again, but keeps the order. An installed Wiber can therefore not be
+# removed from the path, only hidden. Without one, the path stays, so that scenarios notice code that relies on automatic loading.
+$visible = $env:PSModulePath -split [IO.Path]::PathSeparator -ne '' | Where-Object { Test-Path -LiteralPath "$_/Wiber" } | Select-Object -First 1
+if ($visible -and -not (Get-ModuleSearchPath).StartsWith($visible + [IO.Path]::PathSeparator)) {
+    $env:PSModulePath = Get-ModuleSearchPath
 }
 
 Export-ModuleMember -Function *

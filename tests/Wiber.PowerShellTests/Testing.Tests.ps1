@@ -16,10 +16,9 @@ Describe 'The recipe of the manual' {
         Set-Content $file $recipe, $handlers, $lossy
 
         # Where Install-PSResource puts modules, they are found by name.
-        $modules = Split-Path (Split-Path (Split-Path (Get-ModulePath)))
         $pester = (Get-Module Pester).Path
         $said = Invoke-PowerShell @"
-            `$env:PSModulePath = '$modules' + [IO.Path]::PathSeparator + `$env:PSModulePath
+            `$env:PSModulePath = '$(Get-ModuleSearchPath)'
             `$ProgressPreference = 'SilentlyContinue'
             Import-Module '$pester'
             `$result = Invoke-Pester '$file' -PassThru -Output Detailed

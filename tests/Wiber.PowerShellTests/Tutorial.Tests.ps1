@@ -39,10 +39,9 @@ Describe 'The tutorial' {
         $separator = 'end-of-step'
         $file = Join-Path $TestDrive 'Tutorial.ps1'
         $steps | ForEach-Object { ". {`n$($_.Groups['code'].Value)} | Out-String -Width 80; '$separator'" } | Set-Content $file
-        $modules = Split-Path (Split-Path (Get-ModulePath))
         $output = Invoke-PowerShell -NewNetwork:$isIsolated @"
             (Get-PSProvider FileSystem).Home = '$TestDrive'
-            `$env:PSModulePath = '$modules' + [IO.Path]::PathSeparator + `$env:PSModulePath
+            `$env:PSModulePath = '$(Get-ModuleSearchPath)'
             `$PSStyle.OutputRendering = 'PlainText'
             `$ProgressPreference = 'SilentlyContinue'
             `$ErrorActionPreference = 'Stop'

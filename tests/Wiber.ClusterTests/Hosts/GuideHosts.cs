@@ -24,6 +24,10 @@ internal sealed class GuideHosts : IAsyncDisposable
     private readonly string _root = Directory.CreateTempSubdirectory("wiber-guide-").FullName;
     private readonly Dictionary<string, IPAddress> _addresses = [];
 
+    private static string UserModules => Path.Combine(
+        Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
+        "powershell/Modules");
+
     public GuideHosts()
     {
         Directory.CreateDirectory($"{_root}/bin");
@@ -139,7 +143,9 @@ internal sealed class GuideHosts : IAsyncDisposable
         RaftOptions raft = TestTiming.Default.Raft;
         WriteProgram(RunnerOf(name), $"""
             unset WIBER_CONFIG WIBER_TOKEN WIBER_TOKEN_FILE
-            export PATH='{_root}/bin':"$PATH" PSModulePath='{_root}/modules' WIBER_NODE='{NodeExecutable.Locate()}'
+            export PATH='{_root}/bin':"$PATH" WIBER_NODE='{NodeExecutable.Locate()}'
+            # PowerShell puts its own folders first unless they are listed, and would then load an installed Wiber.
+            export PSModulePath='{_root}/modules':'{UserModules}':/usr/local/share/powershell/Modules
             export POWERSHELL_TELEMETRY_OPTOUT=1 POWERSHELL_UPDATECHECK=Off
             export WIBER_RAFT__ELECTION_TIMEOUT_MS='[{raft.ElectionTimeoutMsMin}, {raft.ElectionTimeoutMsMax}]'
             cd '{_root}/{name}' && exec '{_network.ProgramOn(networkHost, "env")}' "$@"
