@@ -53,16 +53,22 @@ function Save-View([string] $Name) {
     [IO.File]::WriteAllBytes("$pictures/$Name", [Convert]::FromBase64String((Invoke-Browser Page.captureScreenshot @{}).data))
 }
 
-# The monitor saves its last screen when it exits.
-function Save-Monitor([string] $Name, [string] $Shows) {
+# Kills the leader from the monitor, which saves its last screen when it exits.
+function Save-Failover([string] $Name) {
     $terminal = '-u', '-S', "$folder/tmux"
     $command = $cli + 'monitor', '--picture', "$pictures/$Name"
     tmux @terminal -f /dev/null new-session -d -x 120 -y 32 env LC_ALL=C.UTF-8 COLORTERM=truecolor @command ';' set remain-on-exit on
     try {
-        Wait-Text { tmux @terminal capture-pane -p } $Shows
+        $screen = { tmux @terminal capture-pane -p }
+        Wait-Text $screen '3/3 up'
 
-        # Its charts start empty.
+        # Its charts start empty. It has no prompts for an ephemeral cluster.
         Start-Sleep 30
+        tmux @terminal send-keys (Get-WiberNode | Where-Object Role -EQ Leader).Id.TrimStart('n') K
+        Wait-Text $screen 'leads in term \d+, .* after the kill'
+
+        # The chart then shows that publishing continues.
+        Start-Sleep 5
         tmux @terminal send-keys q
         Wait-Until { Get-Content "$pictures/$Name" -ErrorAction Ignore | Select-String '</svg>' } -For $Name
     }
@@ -124,12 +130,19 @@ try {
     Save-View gateway-jobs.png
     Open-View schedules 510 '(?s)Recent runs.*3 dead'
     Save-View gateway-schedules.png
-    Save-Monitor monitor.svg '3 jobs are dead'
 
     # The overview comes late, so that its charts have some history.
-    Start-Sleep 60
+    Start-Sleep 90
     Open-View overview 690 '3 jobs are dead'
     Save-View gateway.png
+
+    # The failover is the monitor's only problem, and the timeline needs all nodes again.
+    Remove-Item bad
+    $null = Restart-WiberJob -Run nightly
+    $null = Wait-WiberJob -Run nightly
+    Save-Failover monitor.svg
+    $null = Start-WiberCluster -Config $cluster.Config -Timeout 60
+    $null = Wait-WiberCluster -AllNodes
 
     $load.Shell.Stop()
     Open-View consensus 845 'Raft messages'

@@ -5,12 +5,12 @@ using Microsoft.CodeAnalysis.CSharp;
 
 namespace Wiber.UnitTests.Docs;
 
-/// <summary>Compiles each C# block of the guides, the reference and the packages' READMEs as a program that uses the public API.</summary>
+/// <summary>Compiles each C# block of the guides, the reference and the READMEs as a program that uses the public API.</summary>
 public sealed partial class CSharpExampleTests
 {
     private const string NoEntryPoint = "CS5001";
 
-    private static readonly string[] Folders = ["docs/guides", "docs/reference", "Wiber.Client", "extensions/Hosting", "extensions/Testing"];
+    private static readonly string[] Folders = [".", "docs/guides", "docs/reference", "Wiber.Client", "extensions/Hosting", "extensions/Testing"];
 
     /// <summary>The names that the examples leave to the reader. An example's own declarations hide them.</summary>
     private static readonly SyntaxTree Context = CSharpSyntaxTree.ParseText("""
@@ -72,6 +72,7 @@ public sealed partial class CSharpExampleTests
                 public Task<string> SendAsync(Invoice job) => null;
             }
 
+            public class JobJson : ShopJson;
             public class ShopJson { public static System.Text.Json.Serialization.JsonSerializerContext Default; }
         }
         """);
