@@ -5,7 +5,7 @@ BeforeAll {
 }
 
 Describe 'The commands of the guides' -Tag NotOnWine {
-    It 'run, or are listed with a reason' {
+    It 'run and print what the page shows, or are listed with a reason' {
         if (-not (Test-NetworkNamespace)) {
             Set-ItResult -Skipped -Because 'the default ports need a network namespace'
         }

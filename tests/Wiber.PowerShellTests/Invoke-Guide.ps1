@@ -1,5 +1,5 @@
 # Runs the commands of each guide in page order, on a new cluster. Guides.Tests.ps1 starts it in a network namespace.
-# Prints one line for each command: ran, mention, listed or FAILED.
+# Prints one line for each command: ran, mention, listed or FAILED. A command fails if it does not print what the page shows.
 param([Parameter(Mandatory)] [string] $Folder, [string] $PagePattern)
 
 Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1')
@@ -10,12 +10,12 @@ $docs = Convert-Path "$PSScriptRoot/../../docs"
 # Blocks names the test that runs the page's blocks instead. Fill replaces placeholders. A cluster has one node by default.
 $pages = @{
     backup          = @{ Blocks = 'Wiber.GuestTests'; Nodes = 3; Fill = @{ FILE = './' } }
-    console         = @{ Nodes = 3; Setup = { Add-DeadJob orders audit } }
+    console         = @{ Nodes = 3; Setup = { Add-DeadJob orders audit; Set-Program render 'echo "rendered $(cat $WIBER_MESSAGE_PAYLOAD_FILE)"' } }
     delays          = @{ Setup = { Add-Csv } }
     'disk-space'    = @{ Fill = @{ NAME = 'orders'; NODE = 'n1' }; Setup = { New-WiberTopic orders } }
     gateway         = @{ Fill = @{ NAME = 'localhost' } }
     groups          = @{ Setup = { New-WiberTopic orders -Partitions 4; Add-DeadJob orders audit } }
-    growing         = @{ Blocks = 'RecoveryGuideTests' }
+    growing         = @{ Blocks = 'RecoveryGuideTests'; Nodes = 3 }
     http            = @{ Blocks = 'DocumentedCurlTests' }
     installation    = @{ Nodes = 3; Fill = @{ ID = 'n1' } }
     'job-recipes'   = @{ Blocks = 'Manual.Tests.ps1 and Queues.Tests.ps1' }
@@ -24,7 +24,7 @@ $pages = @{
         Setup  = { New-WiberQueue split; New-WiberSchedule nightly '0 2 * * *' -Queue split -Payload a; Start-WiberSchedule nightly }
     }
     observability   = @{ Setup = { Enable-Token } }
-    operations      = @{ Blocks = 'Wiber.GuestTests'; Fill = @{ NAME = 'render' }; Setup = { Add-DeadJob videos render } }
+    operations      = @{ Blocks = 'Wiber.GuestTests'; Nodes = 3; Fill = @{ NAME = 'render' }; Setup = { Add-DeadJob videos render } }
     outbox          = @{ Blocks = 'Manual.Tests.ps1' }
     payloads        = @{ Setup = { New-Item share -ItemType Directory; [IO.File]::WriteAllBytes("$PWD/scan.pdf", [byte[]]::new(5MB)) } }
     powershell      = @{
@@ -40,8 +40,7 @@ $pages = @{
     recovery        = @{ Blocks = 'RecoveryGuideTests'; Fill = @{ FILE = './'; ID = 'n1'; PATH = '.wiber/n1' } }
     scaling         = @{ Fill = @{ 'broker1:9092' = '127.0.0.1:9093' }; Setup = { Start-Target; Send-WiberMessage moved tea } }
     schedules       = @{ Fill = @{ 'target.toml' = 'other/cluster.toml' }; Setup = { Start-Target } }
-    schemas         = @{ Blocks = 'Manual.Tests.ps1' }
-    security        = @{ Nodes = 3; Fill = @{ NAME = 'localhost'; ROLE = 'read'; '[--expires-in 90d]' = '--expires-in 90d' } }
+    security        = @{ Nodes = 3; Fill = @{ NAME = 'localhost' } }
     testing         = @{ Blocks = 'Testing.Tests.ps1 and Mocks.Tests.ps1'; Nodes = 3 }
     troubleshooting = @{
         Fill  = @{ NAME = 'render'; QUEUE = 'render'; KEY = 'ana' }
@@ -88,12 +87,17 @@ $rules = [ordered]@{
         Invoke-Step 'mkdir staging; cp cluster.toml staging; wiber backup clone.wiberbackup'
         Stop-Cluster; Invoke-Step $code.Replace('./', 'clone.wiberbackup'); Stop-Cluster; Start-Cluster
     }
+    ': (wiber groups reset|Reset-Wiber)'                      = { Wait-NoMember; Invoke-Step }
     ': wiber bench$'                                          = { Invoke-Step "$code --count 100" }
     ': Measure-WiberCluster$'                                 = { Invoke-Step "$code -Count 100" }
     ': wiber (gateway|up --web)'                              = { Invoke-Step -Until ':8080' }
     'wiber logs n1 --follow'                                  = { Invoke-Step -Until '\d\d:\d\d:\d\d' }
     ': wiber receive chat --follow'                           = { Invoke-Step -Until 'tea' -Feed chat }
     ': wiber receive orders --group '                         = { Invoke-Step -Until 'total|hello' }
+    '^console: wiber queue run '                              = { Invoke-Step -Until 'rendered' }
+    '^backup: wiber backup verify today'                      = { Invoke-Step 'rm -f today.*; wiber backup today.wiberbackup'; Invoke-Step }
+    '^queues: wiber (jobs render --state dead|queue list)$'   = { Reset-Render; Invoke-Step }
+    '^queues: wiber jobs cancel render intro'                 = { Invoke-Step $code.Replace('intro', 'outro') }
     ': wiber run prices '                                     = { Invoke-Beside $code 'wiber request prices tea --within 1m' }
     ': wiber queue run \w'                                    = { Invoke-Step -Until 'handled' -Feed render }
     ': wiber run \w'                                          = { Invoke-Step -Until 'handled' -Feed (-split $code)[2] }
@@ -125,8 +129,14 @@ $rules = [ordered]@{
     }
 }
 
+# The commands whose plain numbers differ between runs.
+$varying = ': wiber (status|backup|reclaim|jobs show|groups)'
+
 function Start-Cluster { Start-WiberCluster -Config cluster.toml -Timeout 60 }
 function Stop-Cluster { Get-ChildItem -Recurse -Depth 1 -Filter cluster.toml | ForEach-Object { Stop-WiberCluster -Config $_.FullName -Force } }
+
+# A reset requires that the reader has stopped the consumers. One that was stopped has 2 s to leave, and otherwise its session expires.
+function Wait-NoMember { Wait-Until { -not (Get-WiberConsumerGroup render*, billing*).Members } -For 'the members to leave' }
 
 function Use-OtherFolder([scriptblock] $Action) {
     Push-Location (New-Item other -ItemType Directory -Force)
@@ -159,6 +169,19 @@ function Add-DeadJob([string] $Topic, [string] $Queue, [string] $Id = (New-Guid)
     Get-WiberJob $Queue -State Dead
 }
 
+# Leaves only the queue render, with the done job intro and the dead job outro.
+function Reset-Render {
+    Get-WiberHandler | Unregister-WiberHandler
+    Wait-NoMember
+    Get-WiberQueue | Remove-WiberQueue
+    Get-WiberTopic render* | Remove-WiberTopic
+    $null = New-WiberQueue render -Attempts 2 -Pause 100ms
+    'intro', 'outro' | ForEach-Object { $null = Start-WiberJob render "$_.mp4" -Id $_ }
+    Set-Program fail 'grep -q intro $WIBER_MESSAGE_PAYLOAD_FILE || { echo "outro.mp4: no such file" >&2; exit 1; }'
+    $null = Invoke-Beside 'wiber queue run render -- ./fail' 'wiber jobs wait render || true'
+    Wait-NoMember
+}
+
 function Add-Csv {
     Set-Content app.log, customers.csv, orders.csv, plan.csv 'Customer,Number,Due', "ana,1,$([datetime]::UtcNow.AddHours(1).ToString('o'))"
     Set-Content Export-Report.ps1 '$args'
@@ -171,6 +194,11 @@ function Add-Csv {
 function Invoke-Step([string] $Script = $code, [string] $Until, [string] $Feed, [string] $Language = $step.Language) {
     if ($Language -eq 'powershell') {
         return Invoke-Expression $Script
+    }
+
+    # A page shows what the CLI prints in a terminal, which differs from what it writes to a file.
+    if ($step.Shows -and $Script -eq $code -and -not $Until) {
+        $env:GUIDE_COMMAND, $Script = "set -eo pipefail; stty cols 120 rows 50; $Script", 'SHELL=bash script -qec "$GUIDE_COMMAND" /dev/null'
     }
 
     $log = New-TemporaryFile
@@ -203,11 +231,36 @@ function Invoke-Endless([scriptblock] $HasEffect) {
     finally { $null = Stop-Pipeline $pipeline }
 }
 
-# Returns the statements of the blocks, and each code span that is a command and new on its page.
+# Each line that the page shows must be a line of the output. "…" stands for any text, and a word with a digit, such as a time, a size or
+# a node, for any other. A plain number must be equal, unless the command is in $varying.
+function Assert-Output([string] $Shown, [string[]] $Output) {
+    $lines = $Output -replace '\e(\[[\d;?]*\w|[=>])' -split '[\r\n]' -replace '\s+', ' ' | ForEach-Object Trim
+    foreach ($line in $Shown -split '\r?\n' -match '\S') {
+        $words = foreach ($word in -split $line) {
+            $isFixed = $word -match '^\d+$' ? $label -cnotmatch $varying : $word -cnotmatch '\d|^(Mon|Tue|Wed|Thu|Fri|Sat|Sun)$'
+            $isFixed ? [regex]::Escape($word).Replace('…', '.*') : '\S+'
+        }
+
+        if (-not ($lines -cmatch "^$($words -join ' ')$")) { throw "the page shows '$line', but the output is: $($lines -join ' | ')" }
+    }
+}
+
+# Returns the statements of the blocks, and each code span that is a command and new on its page. Shows is the output that follows a
+# command in a console block, or that a text block shows for the last statement of the block before it.
 function Get-Step([string] $Markdown, [bool] $SkipBlocks) {
     $seen = [Collections.Generic.HashSet[string]]::new()
-    foreach ($match in [regex]::Matches($Markdown, '(?s)```(\w*)(.*?)```|`([^`]+)`')) {
-        $language, $block, $span = $match.Groups[1..3].Value
+    foreach ($match in [regex]::Matches($Markdown, '(?s)```(\w*)(.*?)```(?:\r?\n```text(.*?)```)?|`([^`]+)`')) {
+        $language, $block, $shown, $span = $match.Groups[1..4].Value
+        if ($language -eq 'console') {
+            foreach ($command in $block -split '(?m)^\$ ' | Select-Object -Skip 1) {
+                $text, $shown = $command -split '\r?\n', 2
+                $null = $seen.Add($text)
+                @{ Text = $text; Language = 'sh'; Shows = $shown }
+            }
+
+            continue
+        }
+
         $texts = if ($span) {
             $language = switch -Regex -CaseSensitive ($span) {
                 '^(wiber|wiber-node|sudo|dotnet|docker|git|pwsh|curl|kcat|openssl|ulimit|mv|echo|\./\S+)\s' { 'sh'; break }
@@ -222,9 +275,10 @@ function Get-Step([string] $Markdown, [bool] $SkipBlocks) {
             $tree.ParamBlock ? $block : $tree.EndBlock.Statements.Extent.Text
         }
 
+        $left = @($texts).Count
         foreach ($text in $texts) {
             $null = $seen.Add($text.Trim())
-            @{ Text = $text.Trim(); Language = $language; IsInline = [bool] $span }
+            @{ Text = $text.Trim(); Language = $language; IsInline = [bool] $span; Shows = --$left ? '' : $shown }
         }
     }
 }
@@ -240,6 +294,8 @@ Set-Program $bin/wiber-node "exec '$([Wiber.Client.Processes.NodeExecutable]::Lo
 Set-Program $bin/python3 'echo handled'
 $env:PATH, $env:TMPDIR = "${bin}:$env:PATH", $Folder
 $env:WIBER_KAFKA ??= Get-Item "$docs/../extensions/KafkaBridge/bin/*/net*/wiber-kafka" | Sort-Object LastWriteTime -Bottom 1
+$env:TZ, $env:TERM, $env:LC_ALL = 'Europe/Berlin', 'xterm', 'C.UTF-8'
+[TimeZoneInfo]::ClearCachedData()
 $env:WIBER_CONFIG = $env:WIBER_TOKEN = $env:WIBER_TOKEN_FILE = $null
 $usages = (Select-String '^(wiber[a-z -]+) [A-Z].*\[options\]$' "$docs/reference/commands.md" -CaseSensitive).Matches
 $needArguments = $usages.ForEach({ $_.Groups[1].Value })
@@ -269,7 +325,8 @@ foreach ($file in Get-Item "$docs/guides/*.md", "$docs/concepts.md", "$docs/trou
                 elseif ($rules[$pattern] -is [string]) { "listed $label ($($rules[$pattern]))" }
                 else {
                     # Dot-sourcing keeps the variables of a statement for the next one.
-                    $null = . ($rules[$pattern] ?? { . Invoke-Step }) *>&1
+                    $output = . ($rules[$pattern] ?? { . Invoke-Step }) *>&1
+                    if ($step.Shows) { Assert-Output $step.Shows ($output | Out-String -Width 120) }
                     "ran $label"
                 }
             }

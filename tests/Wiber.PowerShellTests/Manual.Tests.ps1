@@ -160,7 +160,7 @@ Describe 'The outbox recipe' -Tag NotOnWine {
 Describe 'The recipe for a schema change' {
     It 'books each payment once, despite an early producer, a resend and lost commits' {
         $ErrorActionPreference = 'Stop'
-        $original, $consumer, $producer = Get-GuideBlock schemas.md
+        $original, $consumer, $producer, $null = Get-GuideBlock schemas.md
         function Get-Ledger { (Receive-WiberMessage ledger -AsJson).ForEach({ "$($_.Payload.Cents) $($_.Payload.Currency)" }) }
 
         $null = Invoke-Expression "$original`n$producer"
