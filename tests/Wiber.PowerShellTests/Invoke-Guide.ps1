@@ -61,7 +61,6 @@ $rules = [ordered]@{
     ': docker '                                               = 'needs Docker'
     ': wiber (up --)?monitor$|: Show-WiberMonitor'            = 'needs a terminal'
     ': Show-WiberDashboard$'                                  = 'opens a browser'
-    '^powershell: (Restart|Stop)-WiberJob import'             = 'needs such jobs; Views.Tests.ps1 has them'
     '^powershell: .*-Secret'                                  = 'needs a vault; Tokens.Tests.ps1 has a stub'
     '^services: curl '                                        = 'needs the running sample'
     '^observability: .*(WIBER_WEBHOOK|doctor --(watch|test))' = 'needs a chat or mail server; DoctorWatchTests has local receivers'
