@@ -87,6 +87,10 @@ public sealed record QueueJobs
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int? MaxRunning { get; init; }
 
+    /// <summary>Gets when the last waiting job can start if the rate limit is holding the jobs, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? RateLimitedUntil { get; init; }
+
     /// <summary>Gets the policy of a declared queue, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public QueuePolicy? Policy { get; init; }

@@ -91,6 +91,10 @@ public sealed class QueueJob
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? WaitsFor { get; init; }
 
+    /// <summary>Gets the <see cref="QueueJobs.RateLimitedUntil"/> of the queue if this job is waiting, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? RateLimitedUntil { get; init; }
+
     /// <summary>
     /// Gets the run that begins with this job, or null if it is neither a parent nor was started by a schedule.
     /// </summary>

@@ -74,6 +74,13 @@ public sealed record QueuePolicy
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? MaxRunning { get; init; }
 
+    /// <summary>
+    /// Gets the maximum rate at which all workers together start jobs, such as <c>30/m</c> or <c>100/15m</c>, or <c>0</c> for no limit,
+    /// which is the default. Starts are spaced evenly, and retries count.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? RateLimit { get; init; }
+
     private static TimeSpan? ToTime(long? ms) => ms is { } value
         ? TimeSpan.FromTicks(long.CreateSaturating((Int128)value * TimeSpan.TicksPerMillisecond))
         : null;
@@ -96,7 +103,7 @@ public sealed record QueueDescription
     /// <summary>Gets the topic of its jobs. It has the queue's name, unless the queue read another topic before it got a policy.</summary>
     public required string Topic { get; init; }
 
-    /// <summary>Gets the policy, in which no value is null, except for a running limit that is not set.</summary>
+    /// <summary>Gets the policy, in which no value is null, except for the optional limits that are not set.</summary>
     public required QueuePolicy Policy { get; init; }
 
     /// <summary>Gets a value indicating whether the queue is paused.</summary>
