@@ -99,6 +99,9 @@ internal readonly record struct ClusterFeature(int Since, string Name = "")
     /// <summary>The retention of a declared queue removes the letter of a cancelled job.</summary>
     public static ClusterFeature LetterRetention => new(ClusterVersion.JobConditions);
 
+    /// <summary>The policy of a queue can limit when its jobs start.</summary>
+    public static ClusterFeature StartLimits => new(ClusterVersion.JobConditions, "rate limits");
+
     /// <summary>See <see cref="Commands.ClaimKind.Handover"/>.</summary>
     public static ClusterFeature Handovers => new(ClusterVersion.JobConditions, "handovers between tokens");
 

@@ -6,6 +6,7 @@ using Wiber.Node.Api.Jobs.Legacy;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
@@ -32,7 +33,7 @@ namespace Wiber.Node.Api.Groups;
 /// </remarks>
 internal sealed class GroupsEndpoint(
     MessageBroker broker, Leadership leadership, LogProposer proposer, ReadGate gate, DelayedMessages delayed,
-    JobSteering steering)
+    JobSteering steering, ClockSynchronizer clocks)
 {
     public async Task HandleListAsync(HttpContext context)
     {
@@ -276,10 +277,12 @@ internal sealed class GroupsEndpoint(
         Node.Broker.Groups.GroupDescription found = broker.Groups.DescribeGroup(group)
             ?? (mayBeDeleted ? new Node.Broker.Groups.GroupDescription(group, GroupPhase.Empty, 0, [], []) : null)
             ?? throw new ProblemException(GroupProblems.Of(GroupStatus.UnknownGroup, group));
+        found = GroupDocuments.VisibleTo(Caller.Of(context.Request), found);
+        var document = delayed.AddToCounts(GroupDocuments.Of(found, DeclaredQueues.Describe(broker, group)?.Policy));
         return context.Response.WriteAsJsonAsync(
-            delayed.AddToCounts(
-                GroupDocuments.Of(
-                    GroupDocuments.VisibleTo(Caller.Of(context.Request), found), DeclaredQueues.Describe(broker, group)?.Policy)),
+            DeclaredQueues.FindRateLimitEnd(found.Jobs, clocks) is { } end
+                ? document with { Jobs = document.Jobs! with { RateLimitedUntil = end } }
+                : document,
             WiberJsonContext.Default.GroupDescription,
             cancellationToken: context.RequestAborted);
     }

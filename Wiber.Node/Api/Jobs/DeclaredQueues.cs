@@ -4,7 +4,9 @@ using Wiber.Client.Text;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Broker.Groups.State;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 
@@ -30,8 +32,13 @@ internal static class DeclaredQueues
                 RetentionMs = broker.FindConfig(policy.Topic)?.RetentionMs ?? 0,
                 KeepOutput = policy.KeepsOutput,
                 MaxRunning = broker.Jobs.FindMaxRunning(queue) is > 0 and int limit ? limit : null,
+                RateLimit = policy.Rate.IsLimit ? policy.Rate.ToString() : null,
             },
         };
+
+    /// <inheritdoc cref="QueueCounts.FindRateLimitEnd"/>
+    public static DateTimeOffset? FindRateLimitEnd(QueueCounts? jobs, ClockSynchronizer clocks) =>
+        jobs?.FindRateLimitEnd(clocks.Timestamp) is { } end ? clocks.ToCalendar(end).Date : null;
 
     /// <summary>A worker that may not store output keeps none, because it could never acknowledge a job otherwise.</summary>
     public static QueuePolicy? FindWorkerPolicy(MessageBroker broker, Caller worker, string name) =>
@@ -88,7 +95,15 @@ internal static class DeclaredQueues
     {
         GroupProblems.RequireRange(changes.TimeLimitMs, "timeLimitMs", 0, StoredPolicy.TimeLimitMsMax);
         var retry = RetrySettings.OfQueue(policy, changes.Attempts, changes.PauseMs, changes.PauseMsMax, deadTopic: null);
-        return new StoredPolicy(
-            policy.Topic, retry.Attempts ?? 0, retry.Backoff, changes.TimeLimitMs ?? policy.TimeLimitMs, changes.KeepOutput ?? policy.KeepsOutput);
+        return policy with
+        {
+            Attempts = retry.Attempts ?? 0,
+            Backoff = retry.Backoff,
+            TimeLimitMs = changes.TimeLimitMs ?? policy.TimeLimitMs,
+            KeepsOutput = changes.KeepOutput ?? policy.KeepsOutput,
+            Rate = changes.RateLimit is not { } text ? policy.Rate
+                : JobRate.TryParse(text, out JobRate rate) ? rate
+                : throw new ProblemException(GroupProblems.Invalid($"invalid rateLimit \"{text}\": {JobRate.Expected}")),
+        };
     }
 }

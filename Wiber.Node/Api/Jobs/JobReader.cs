@@ -33,6 +33,10 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
 
     private readonly Dictionary<JobId, JobMessage?> _messages = [];
     private readonly AttemptReader _attempts = new(broker, caller, queue);
+    private readonly Lazy<DateTimeOffset?> _rateLimitEnd = new(() => broker.Jobs.FindPolicy(queue) is { Rate.IsLimit: true }
+        ? DeclaredQueues.FindRateLimitEnd(broker.Groups.DescribeGroup(queue)?.Jobs, clocks)
+        : null);
+
     private long _readBytes;
 
     public string Queue => queue;
@@ -122,6 +126,7 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
             LastAttempt = attempt,
             Parent = parent,
             WaitsFor = state.IsHeld && !isChanged ? parent : null,
+            RateLimitedUntil = job.Status == JobStatus.Waiting ? _rateLimitEnd.Value : null,
             FollowUpLevel = followUpLevel,
             Run = run,
         };

@@ -25,6 +25,10 @@ internal sealed record DeclareQueue(string Group, StoredPolicy Policy, QueueStar
         ? new(BrokerCommandType.DeclareQueue, ClusterFeature.DeclaredQueues, ClientAction.ManageGroup, RunsOnFullDisk: true)
         : new(BrokerCommandType.DeclareWithTopics, ClusterFeature.JobRows, ClientAction.ManageGroup, RunsOnFullDisk: true);
 
+    public override ClusterFeature? FindMissingFeature(int clusterVersion) =>
+        (Policy.Rate.IsLimit ? ClusterFeature.StartLimits.IfMissingFrom(clusterVersion) : null)
+        ?? base.FindMissingFeature(clusterVersion);
+
     public static DeclareQueue Read(ref FieldReader reader) =>
         new(reader.ReadText(), StoredPolicy.Read(ref reader), (QueueStart)reader.ReadByte());
 

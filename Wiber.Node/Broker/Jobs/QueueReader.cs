@@ -37,6 +37,7 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
             Totals = group.Totals,
             MaxRunning = queue.MaxRunning,
             IsFailing = group.IsFailing,
+            Pace = group.IsPaused ? default : StartPace.Of(queue),
         };
     }
 
@@ -45,10 +46,12 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
     {
         GroupMember found = group.FindMember(command.Member)!;
         var member = new QueueMember(table, queue, found, topics, now);
+        var pace = StartPace.Of(queue);
+        int free = pace.CountFree(now);
         var outlook = new QueueOutlook(found)
         {
             IsPaused = group.IsPaused,
-            IsLimited = queue.MaxRunning > 0,
+            IsLimited = queue.MaxRunning > 0 || free <= command.Max,
             HasUnreceived = member.FindUnreceived(command.After).Count > 0,
         };
         if (group.IsPaused || outlook.HasUnreceived)
@@ -65,14 +68,14 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
         int suspects = command.IsolatesSuspects ? 0 : available.Sum(topic => topic.Suspects.Count + topic.Isolated.Count);
         return outlook with
         {
-            AvailableCount = Math.Min(queue.FreeSlots, mode switch
+            AvailableCount = Math.Min(Math.Min(queue.FreeSlots, free), mode switch
             {
                 LeaseMode.Suspect => available.Sum(topic => topic.Suspects.Count),
                 LeaseMode.Isolated => available.Sum(topic => topic.Isolated.Count),
                 LeaseMode.Jobs => available.Sum(topic => topic.Ready.Count) + suspects + (due <= now ? 1 : 0),
                 _ => 0,
             }),
-            NextDue = due > now ? due : null,
+            NextDue = free == 0 ? pace.Next : due > now ? due : null,
             Capacity = table.FindJobCapacity(queue),
             Backlogs = [.. found.Topics.Select(FindBacklog).OfType<TopicBacklog>()],
         };
@@ -120,6 +123,13 @@ internal sealed record QueueCounts(long Waiting, int Running, long Retrying, lon
 
     /// <inheritdoc cref="ConsumerGroup.IsFailing"/>
     public bool IsFailing { get; init; }
+
+    /// <summary>The rate limit, unless the queue is paused.</summary>
+    public StartPace Pace { get; init; }
+
+    /// <summary>When the last waiting job can start, if it waits for the rate limit; otherwise null.</summary>
+    public Timestamp? FindRateLimitEnd(Timestamp now) =>
+        Waiting > Postponed && Pace.IsReached(now) ? new Timestamp(Pace.FindLastSlot(Waiting - Postponed, now)) : null;
 }
 
 /// <summary>What the leader needs to decide whether a member's request is worth a log entry.</summary>
@@ -127,6 +137,7 @@ internal sealed record QueueOutlook(GroupMember Member)
 {
     public bool IsPaused { get; init; }
 
+    /// <summary>Whether the member must not prefetch. A rate limit that the request does not reach leaves the worker its speed.</summary>
     public bool IsLimited { get; init; }
 
     /// <summary>Whether the member holds a lease that it has not received.</summary>
@@ -135,7 +146,7 @@ internal sealed record QueueOutlook(GroupMember Member)
     /// <summary>The number of jobs that the member could lease now. All retries that are due count as one.</summary>
     public int AvailableCount { get; init; }
 
-    /// <summary>When the next backoff ends, or null.</summary>
+    /// <summary>When the next backoff ends or the rate limit allows the next start, or null.</summary>
     public Timestamp? NextDue { get; init; }
 
     /// <summary>The number of further jobs that the queue can track.</summary>

@@ -1,3 +1,4 @@
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 
 namespace Wiber.Node.Broker.Model;
@@ -5,7 +6,8 @@ namespace Wiber.Node.Broker.Model;
 /// <summary>
 /// The replicated policy of a declared queue. Its retention is that of its topic.
 /// <code>
-/// text topic, i32 attempts, i32 first backoff ms, i32 longest backoff ms, i64 time limit ms, u8 keeps output
+/// text topic, i32 attempts, i32 first backoff ms, i32 longest backoff ms, i64 time limit ms, u8 flags,
+/// with a rate limit: i32 starts, i64 period ms
 /// </code>
 /// </summary>
 /// <param name="Topic">The topic that the queue reads even without members.</param>
@@ -17,15 +19,32 @@ internal sealed record StoredPolicy(string Topic, int Attempts, RetryBackoff Bac
 {
     public const long TimeLimitMsMax = 7 * TimeSpan.MillisecondsPerDay;
 
+    /// <summary>The default is no limit. Requires <see cref="ClusterFeature.StartLimits"/>.</summary>
+    public JobRate Rate { get; init; }
+
     public bool IsValid =>
-        TopicName.TryValidate(Topic, out _) && Attempts is >= 0 and <= AttemptCount.Max && Backoff.IsValid && TimeLimitMs is >= 0 and <= TimeLimitMsMax;
+        TopicName.TryValidate(Topic, out _) && Attempts is >= 0 and <= AttemptCount.Max && Backoff.IsValid
+        && TimeLimitMs is >= 0 and <= TimeLimitMsMax && (Rate.IsLimit || Rate == default);
+
+    private PolicyFlags Flags => (KeepsOutput ? PolicyFlags.KeepsOutput : 0) | (Rate.IsLimit ? PolicyFlags.HasRate : 0);
 
     /// <summary>The ten attempts span about four hours, which outlasts most outages of a night.</summary>
     public static StoredPolicy CreateDefault(string topic) =>
         new(topic, Attempts: 10, new RetryBackoff(FirstMs: 30_000, LongestMs: 7_200_000), TimeSpan.MillisecondsPerHour, KeepsOutput: true);
 
-    public static StoredPolicy Read(ref FieldReader reader) =>
-        new(reader.ReadText(), reader.ReadInt32(), new RetryBackoff(reader.ReadInt32(), reader.ReadInt32()), reader.ReadInt64(), reader.ReadFlag());
+    /// <exception cref="FormatException">The flags are unknown, or do not match the values.</exception>
+    public static StoredPolicy Read(ref FieldReader reader)
+    {
+        var policy = new StoredPolicy(
+            reader.ReadText(), reader.ReadInt32(), new(reader.ReadInt32(), reader.ReadInt32()), reader.ReadInt64(), KeepsOutput: false);
+        var flags = (PolicyFlags)reader.ReadByte();
+        policy = policy with
+        {
+            KeepsOutput = flags.HasFlag(PolicyFlags.KeepsOutput),
+            Rate = flags.HasFlag(PolicyFlags.HasRate) ? new JobRate(reader.ReadInt32(), reader.ReadInt64()) : default,
+        };
+        return policy.Flags == flags ? policy : throw new FormatException("the flags of a queue's policy are invalid");
+    }
 
     /// <summary>Reads the result of <see cref="Encode"/>; null for no bytes.</summary>
     public static StoredPolicy? Decode(ReadOnlySpan<byte> bytes)
@@ -45,6 +64,19 @@ internal sealed record StoredPolicy(string Topic, int Attempts, RetryBackoff Bac
         writer.Write(Backoff.FirstMs);
         writer.Write(Backoff.LongestMs);
         writer.Write(TimeLimitMs);
-        writer.Write((byte)(KeepsOutput ? 1 : 0));
+        writer.Write((byte)Flags);
+        if (Rate.IsLimit)
+        {
+            writer.Write(Rate.Count);
+            writer.Write(Rate.PeriodMs);
+        }
+    }
+
+    /// <summary>A policy without the optional values has the encoding of earlier releases.</summary>
+    [Flags]
+    private enum PolicyFlags : byte
+    {
+        KeepsOutput = 1,
+        HasRate = 2,
     }
 }

@@ -69,4 +69,7 @@ internal enum JobMark
 
     DoneInHour = 111,
     DeadInHour = 112,
+
+    /// <summary>See <see cref="StartPace"/>.</summary>
+    LastStart = 105,
 }

@@ -12,6 +12,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
 {
     private readonly JobQueue _queue = ledger.Queue;
     private readonly List<JobId> _rejected = [];
+    private readonly Timestamp _now = new(step.TimestampUs);
 
     /// <summary>The policy as of this entry, unless the worker has settings of its own.</summary>
     private StoredPolicy? Policy => command.UsesPolicy ? _queue.Policy : null;
@@ -202,14 +203,19 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
     private List<Job> Lease()
     {
         GroupMember found = edit.Group.FindMember(command.Member)!;
-        var member = new QueueMember(step.Table, _queue, found, step.Topics, new Timestamp(step.TimestampUs));
+        var member = new QueueMember(step.Table, _queue, found, step.Topics, _now);
+        var pace = StartPace.Of(_queue);
         List<Job> jobs = member.FindUnreceived(command.After);
-        if (jobs.Count > 0 || edit.Group.IsPaused)
+        int free = edit.Group.IsPaused ? 0 : pace.CountFree(_now);
+        if (jobs.Count > 0 || free == 0)
         {
+            // Jobs whose lease was lost start only now, so the next ones keep their distance from this time.
+            NoteStarts(pace with { LastUs = 0 }, jobs);
             return jobs;
         }
 
-        ledger.LoadDue(found, Math.Min(command.Max, _queue.FreeSlots));
+        int max = Math.Min(Math.Min(command.Max, _queue.FreeSlots), free);
+        ledger.LoadDue(found, max);
         List<AvailableJobs> topics = member.FindAvailable();
         LeaseMode mode = member.FindMode(topics, command.IsolatesSuspects);
         if (mode is LeaseMode.Suspect or LeaseMode.Isolated)
@@ -225,16 +231,25 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
         // A lease is of one topic. Start at a different one each time, so that a busy topic cannot starve the others.
         for (int i = 0; mode == LeaseMode.Jobs && i < topics.Count && jobs.Count == 0; i++)
         {
-            LeaseFrom(member, topics[(Draw(-1, topics.Count) + i) % topics.Count], jobs);
+            LeaseFrom(member, topics[(Draw(-1, topics.Count) + i) % topics.Count], max, jobs);
         }
 
+        NoteStarts(pace, jobs);
         return jobs;
     }
 
-    private void LeaseFrom(QueueMember member, AvailableJobs topic, List<Job> jobs)
+    private void NoteStarts(StartPace pace, List<Job> jobs)
+    {
+        if (pace.Rate.IsLimit && jobs is [var first, ..])
+        {
+            JobRows rows = edit.OpenRows(first.Id.Partition.Topic);
+            rows[JobMark.LastStart, 0] = Math.Max(rows[JobMark.LastStart, 0], pace.FindLastSlot(jobs.Count, _now));
+        }
+    }
+
+    private void LeaseFrom(QueueMember member, AvailableJobs topic, int max, List<Job> jobs)
     {
         long kibibytes = 0;
-        int max = Math.Min(command.Max, _queue.FreeSlots);
 
         // Retries that are due share the workers equally with other jobs, so that neither kind can starve the other.
         for (int taken = 0;
