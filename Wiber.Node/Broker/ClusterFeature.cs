@@ -100,7 +100,10 @@ internal readonly record struct ClusterFeature(int Since, string Name = "")
     public static ClusterFeature LetterRetention => new(ClusterVersion.JobConditions);
 
     /// <summary>The policy of a queue can limit when its jobs start.</summary>
-    public static ClusterFeature StartLimits => new(ClusterVersion.JobConditions, "rate limits");
+    public static ClusterFeature StartLimits => new(ClusterVersion.JobConditions, "rate limits and deadlines to start");
+
+    /// <summary>An older leader would pause a schedule whose expression it cannot read.</summary>
+    public static ClusterFeature Intervals => new(ClusterVersion.JobConditions, "schedules with an interval");
 
     /// <summary>See <see cref="Commands.ClaimKind.Handover"/>.</summary>
     public static ClusterFeature Handovers => new(ClusterVersion.JobConditions, "handovers between tokens");

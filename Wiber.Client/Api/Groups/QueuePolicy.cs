@@ -43,6 +43,17 @@ public sealed record QueuePolicy
         init => RetentionMs = value == Timeout.InfiniteTimeSpan ? 0 : ToMs(value);
     }
 
+    /// <summary>
+    /// Gets <see cref="StartWithinMs"/> as a time span. Zero and <see cref="Timeout.InfiniteTimeSpan"/> remove the deadline.
+    /// </summary>
+    [JsonIgnore]
+    [JsonPropertyName("ignoredStartWithin")]
+    public TimeSpan? StartWithin
+    {
+        get => ToTime(StartWithinMs);
+        init => StartWithinMs = value == Timeout.InfiniteTimeSpan ? 0 : ToMs(value);
+    }
+
     /// <summary>Gets the number of attempts before a job is dead, up to 1,000, or 0 for no limit. The default is 10.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? Attempts { get; init; }
@@ -80,6 +91,13 @@ public sealed record QueuePolicy
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? RateLimit { get; init; }
+
+    /// <summary>
+    /// Gets how many milliseconds a job that can run may wait for a worker before it is dead, from a second to 366 days, or 0 for no
+    /// deadline, which is the default. A pause, an outage of the cluster and a wait for the rate limit do not count.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? StartWithinMs { get; init; }
 
     private static TimeSpan? ToTime(long? ms) => ms is { } value
         ? TimeSpan.FromTicks(long.CreateSaturating((Int128)value * TimeSpan.TicksPerMillisecond))

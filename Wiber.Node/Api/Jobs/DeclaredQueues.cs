@@ -33,6 +33,7 @@ internal static class DeclaredQueues
                 KeepOutput = policy.KeepsOutput,
                 MaxRunning = broker.Jobs.FindMaxRunning(queue) is > 0 and int limit ? limit : null,
                 RateLimit = policy.Rate.IsLimit ? policy.Rate.ToString() : null,
+                StartWithinMs = policy.StartWithinMs > 0 ? policy.StartWithinMs : null,
             },
         };
 
@@ -94,6 +95,12 @@ internal static class DeclaredQueues
     public static StoredPolicy Merge(StoredPolicy policy, QueuePolicy changes)
     {
         GroupProblems.RequireRange(changes.TimeLimitMs, "timeLimitMs", 0, StoredPolicy.TimeLimitMsMax);
+        if (changes.StartWithinMs is { } deadlineMs and not (0 or (>= StoredPolicy.StartWithinMsMin and <= StoredPolicy.StartWithinMsMax)))
+        {
+            throw new ProblemException(GroupProblems.Invalid(
+                $"invalid deadline to start of {deadlineMs} ms: expected 1s to 366d, such as 2h (7200000 ms), or 0 for none"));
+        }
+
         var retry = RetrySettings.OfQueue(policy, changes.Attempts, changes.PauseMs, changes.PauseMsMax, deadTopic: null);
         return policy with
         {
@@ -101,6 +108,7 @@ internal static class DeclaredQueues
             Backoff = retry.Backoff,
             TimeLimitMs = changes.TimeLimitMs ?? policy.TimeLimitMs,
             KeepsOutput = changes.KeepOutput ?? policy.KeepsOutput,
+            StartWithinMs = changes.StartWithinMs ?? policy.StartWithinMs,
             Rate = changes.RateLimit is not { } text ? policy.Rate
                 : JobRate.TryParse(text, out JobRate rate) ? rate
                 : throw new ProblemException(GroupProblems.Invalid($"invalid rateLimit \"{text}\": {JobRate.Expected}")),

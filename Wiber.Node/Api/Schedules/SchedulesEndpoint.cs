@@ -40,7 +40,7 @@ internal sealed class SchedulesEndpoint(
         ScheduleRequest wanted = await ScheduleRequest.ReadAsync(context.Request);
         admission.Require(new Operation(caller, ClientAction.Publish, wanted.Topic));
         (string name, StoredSchedule? old) = await FindAsync(context);
-        ScheduleDefinition definition = wanted.ToDefinition(ChooseOwner(caller, old));
+        ScheduleDefinition definition = AddStart(wanted.ToDefinition(ChooseOwner(caller, old)), old);
         if (old is not null)
         {
             if (!IsVisible(caller, old))
@@ -157,6 +157,20 @@ internal sealed class SchedulesEndpoint(
 
         admission.Require(CommandRules.OperationOn(caller, schedule));
         return schedule;
+    }
+
+    private ScheduleDefinition AddStart(ScheduleDefinition definition, StoredSchedule? old)
+    {
+        try
+        {
+            return ScheduleDefinition.IsInterval(definition.Cron)
+                ? definition with { Cron = CronCalendar.AddStart(definition, old?.Definition, Now.Us) }
+                : definition;
+        }
+        catch (FormatException error)
+        {
+            throw new ProblemException(Problem.InvalidArgument(error.Message));
+        }
     }
 
     private long FindNext(ScheduleDefinition definition, StoredSchedule? old)

@@ -225,6 +225,10 @@ internal readonly record struct LetterOutcome(DeadLetterPlace? Position, string?
     public const int BackoffMsMin = 10_000;
 
     public bool IsRejected => Position is null && Error is not null;
+
+    public JobId? FindId(MessageBroker broker) => Position is { } dead && broker.FindTopic(dead.Topic) is { } topic
+        ? new JobId(new(topic.Number, dead.Partition), dead.Offset)
+        : null;
 }
 
 /// <summary>A message whose processing failed.</summary>
@@ -232,4 +236,19 @@ internal readonly record struct LetterOutcome(DeadLetterPlace? Position, string?
 /// <param name="Partition">The message's partition.</param>
 /// <param name="Attempt">The last attempt.</param>
 /// <param name="Count">The number of attempts.</param>
-internal sealed record FailedMessage(string Group, TopicPartition Partition, GroupAttempt Attempt, int Count);
+internal sealed record FailedMessage(string Group, TopicPartition Partition, GroupAttempt Attempt, int Count)
+{
+    public JobId Job => new(Partition, Attempt.Offset);
+
+    public static FailedMessage Of(string queue, string topic, JobId job, string? error, int attempts) => new(
+        queue,
+        job.Partition,
+        new GroupAttempt
+        {
+            Topic = topic,
+            Partition = job.Partition.Partition,
+            Offset = job.Offset,
+            Reason = error?.Split(JobFailure.DetailSeparator, 2)[0],
+        },
+        attempts);
+}

@@ -291,7 +291,7 @@ internal sealed class LeaseExchange
                     PauseMs = pauseMs,
                     LastError = lease > _poll.After && failed.Attempt.Reason != JobNote.CrashError ? failed.Attempt.Reason : null,
                 });
-                results.Add(ToResult(new JobId(failed.Partition, failed.Attempt.Offset), letter) with { DelayMs = pauseMs ?? 0 });
+                results.Add(ToResult(failed.Job, letter) with { DelayMs = pauseMs ?? 0 });
             }
         }
 
@@ -306,28 +306,15 @@ internal sealed class LeaseExchange
         bool hasJobControl = _broker.Supports(ClusterFeature.JobControl);
         return letter switch
         {
-            { Position: { } dead } => new JobResult(id, 1, JobResultKind.DeadLettered)
-            {
-                Letter = hasJobControl && _broker.FindTopic(dead.Topic) is { } topic
-                    ? new JobId(new(topic.Number, dead.Partition), dead.Offset)
-                    : null,
-            },
+            { Position: not null } =>
+                new JobResult(id, 1, JobResultKind.DeadLettered) { Letter = hasJobControl ? letter.FindId(_broker) : null },
             { Error: { } error } => new JobResult(id, 1, JobResultKind.LetterRejected) { Error = JobNote.Shorten(error) },
             _ => new JobResult(id, 1, hasJobControl ? JobResultKind.Removed : JobResultKind.Acknowledged),
         };
     }
 
-    private FailedMessage Describe(string topic, JobId id, string? reason, int attempts) => new(
-        _poll.Group,
-        id.Partition,
-        new GroupAttempt
-        {
-            Topic = topic,
-            Partition = id.Partition.Partition,
-            Offset = id.Offset,
-            Reason = reason?.Split(JobFailure.DetailSeparator, 2)[0],
-        },
-        attempts);
+    private FailedMessage Describe(string topic, JobId id, string? reason, int attempts) =>
+        FailedMessage.Of(_poll.Group, topic, id, reason, attempts);
 }
 
 /// <summary>The retry settings and permissions of the member that sent a lease request.</summary>

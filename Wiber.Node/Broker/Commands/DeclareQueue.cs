@@ -26,7 +26,7 @@ internal sealed record DeclareQueue(string Group, StoredPolicy Policy, QueueStar
         : new(BrokerCommandType.DeclareWithTopics, ClusterFeature.JobRows, ClientAction.ManageGroup, RunsOnFullDisk: true);
 
     public override ClusterFeature? FindMissingFeature(int clusterVersion) =>
-        (Policy.Rate.IsLimit ? ClusterFeature.StartLimits.IfMissingFrom(clusterVersion) : null)
+        (Policy.Rate.IsLimit || Policy.StartWithinMs > 0 ? ClusterFeature.StartLimits.IfMissingFrom(clusterVersion) : null)
         ?? base.FindMissingFeature(clusterVersion);
 
     public static DeclareQueue Read(ref FieldReader reader) =>

@@ -68,7 +68,9 @@ internal sealed record PutSchedule(string Name, LogIndex ExpectedVersion, Schedu
 
     public override CommandInfo Info => new(
         BrokerCommandType.PutSchedule,
-        Definition.SkipsIfUnfinished ? ClusterFeature.SkippedOccurrences : ClusterFeature.Schedules,
+        ScheduleDefinition.IsInterval(Definition.Cron) ? ClusterFeature.Intervals
+            : Definition.SkipsIfUnfinished ? ClusterFeature.SkippedOccurrences
+            : ClusterFeature.Schedules,
         ClientAction.Publish,
         RunsOnFullDisk: !IsNew);
 

@@ -21,6 +21,7 @@ internal sealed class JobEngine(IGroupState groups)
     {
         ExchangeJobs exchange => QueueApplier.Exchange(step, exchange),
         MaintainQueue maintain => new SteeringApplier(step).Change(maintain, jobs => jobs.Maintain(maintain)),
+        EnforceDeadline enforce => new SteeringApplier(step).Change(enforce, jobs => jobs.Enforce(enforce)),
         RestoreDeadJobs restore => LegacyJobs.Restore(step, restore),
         SteerJobs steer => new SteeringApplier(step).Steer(steer),
         LimitQueue limit => new SteeringApplier(step).Limit(limit),

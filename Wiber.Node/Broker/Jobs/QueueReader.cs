@@ -81,7 +81,7 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
         };
     }
 
-    private TopicBacklog? FindBacklog(string name)
+    public TopicBacklog? FindBacklog(string name)
     {
         if (topics.FindTopic(name) is not { } topic)
         {

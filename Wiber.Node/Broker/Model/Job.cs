@@ -103,6 +103,12 @@ internal readonly record struct JobState(long Sequence, long Key, int Kibibytes)
 
     /// <summary>Whether the job has ended.</summary>
     public bool IsRecord => Phase >= JobPhase.Dead;
+
+    /// <summary>Whether it waits only for its dead letter to be stored.</summary>
+    public bool HasFailedForGood => Details is { IsFinal: true, MustRun: false };
+
+    /// <summary>Whether only a worker has been missing since a timestamp, as far as its state shows.</summary>
+    public bool CanRunSince(long timeUs) => Phase is JobPhase.Waiting or JobPhase.Retrying or JobPhase.Postponed && TimeUs <= timeUs;
 }
 
 /// <summary>The phase of a job. The numbers are stored: never change one.</summary>
@@ -137,7 +143,7 @@ internal enum JobPhase : byte
     /// <summary>It has a row, because an earlier job with its key is unfinished.</summary>
     Blocked = 9,
 
-    /// <summary>It waits past the scan offset, and has a row only for its note.</summary>
+    /// <summary>It waits past the scan offset, and has a row only for its note or its deadline.</summary>
     Unscanned = 10,
 
     /// <summary>It waits for the other jobs of its run. See <see cref="JobSpan.Stored"/>.</summary>

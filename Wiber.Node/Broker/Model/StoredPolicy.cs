@@ -7,7 +7,7 @@ namespace Wiber.Node.Broker.Model;
 /// The replicated policy of a declared queue. Its retention is that of its topic.
 /// <code>
 /// text topic, i32 attempts, i32 first backoff ms, i32 longest backoff ms, i64 time limit ms, u8 flags,
-/// with a rate limit: i32 starts, i64 period ms
+/// with a rate limit: i32 starts, i64 period ms; with a deadline: i64 ms
 /// </code>
 /// </summary>
 /// <param name="Topic">The topic that the queue reads even without members.</param>
@@ -18,15 +18,22 @@ namespace Wiber.Node.Broker.Model;
 internal sealed record StoredPolicy(string Topic, int Attempts, RetryBackoff Backoff, long TimeLimitMs, bool KeepsOutput)
 {
     public const long TimeLimitMsMax = 7 * TimeSpan.MillisecondsPerDay;
+    public const long StartWithinMsMin = TimeSpan.MillisecondsPerSecond;
+    public const long StartWithinMsMax = 366 * TimeSpan.MillisecondsPerDay;
 
     /// <summary>The default is no limit. Requires <see cref="ClusterFeature.StartLimits"/>.</summary>
     public JobRate Rate { get; init; }
 
+    /// <summary>The deadline to start, or 0. Requires <see cref="ClusterFeature.StartLimits"/>.</summary>
+    public long StartWithinMs { get; init; }
+
     public bool IsValid =>
         TopicName.TryValidate(Topic, out _) && Attempts is >= 0 and <= AttemptCount.Max && Backoff.IsValid
-        && TimeLimitMs is >= 0 and <= TimeLimitMsMax && (Rate.IsLimit || Rate == default);
+        && TimeLimitMs is >= 0 and <= TimeLimitMsMax && (Rate.IsLimit || Rate == default)
+        && StartWithinMs is 0 or (>= StartWithinMsMin and <= StartWithinMsMax);
 
-    private PolicyFlags Flags => (KeepsOutput ? PolicyFlags.KeepsOutput : 0) | (Rate.IsLimit ? PolicyFlags.HasRate : 0);
+    private PolicyFlags Flags => (KeepsOutput ? PolicyFlags.KeepsOutput : 0) | (Rate.IsLimit ? PolicyFlags.HasRate : 0)
+        | (StartWithinMs > 0 ? PolicyFlags.HasDeadline : 0);
 
     /// <summary>The ten attempts span about four hours, which outlasts most outages of a night.</summary>
     public static StoredPolicy CreateDefault(string topic) =>
@@ -42,6 +49,7 @@ internal sealed record StoredPolicy(string Topic, int Attempts, RetryBackoff Bac
         {
             KeepsOutput = flags.HasFlag(PolicyFlags.KeepsOutput),
             Rate = flags.HasFlag(PolicyFlags.HasRate) ? new JobRate(reader.ReadInt32(), reader.ReadInt64()) : default,
+            StartWithinMs = flags.HasFlag(PolicyFlags.HasDeadline) ? reader.ReadInt64() : 0,
         };
         return policy.Flags == flags ? policy : throw new FormatException("the flags of a queue's policy are invalid");
     }
@@ -70,6 +78,11 @@ internal sealed record StoredPolicy(string Topic, int Attempts, RetryBackoff Bac
             writer.Write(Rate.Count);
             writer.Write(Rate.PeriodMs);
         }
+
+        if (StartWithinMs > 0)
+        {
+            writer.Write(StartWithinMs);
+        }
     }
 
     /// <summary>A policy without the optional values has the encoding of earlier releases.</summary>
@@ -78,5 +91,6 @@ internal sealed record StoredPolicy(string Topic, int Attempts, RetryBackoff Bac
     {
         KeepsOutput = 1,
         HasRate = 2,
+        HasDeadline = 4,
     }
 }

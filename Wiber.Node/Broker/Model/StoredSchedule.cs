@@ -114,7 +114,7 @@ internal enum ScheduleState : byte
 }
 
 /// <summary>The part of a schedule that its creator specifies.</summary>
-/// <param name="Cron">The cron expression. Only the leader evaluates it, because nodes may have different zone rules.</param>
+/// <param name="Cron">The cron expression, or an interval with its start. Only the leader evaluates it, because nodes may have different zone rules.</param>
 /// <param name="TimeZone">The IANA or Windows name of its time zone.</param>
 /// <param name="Missed">What to publish after downtime.</param>
 /// <param name="Topic">The topic.</param>
@@ -144,6 +144,9 @@ internal sealed record ScheduleDefinition(string Cron, string TimeZone, MissedRu
         && Batch.Length <= BatchBytesMax
         && MessageBatchValidator.TryValidate(Batch, out _, out _)
         && OpenMessage().Headers.Remaining <= HeadersMax;
+
+    /// <summary>Whether an expression is an interval instead of cron. That requires <see cref="ClusterFeature.Intervals"/>.</summary>
+    public static bool IsInterval(string cron) => $"{cron} ".StartsWith("@every ", StringComparison.OrdinalIgnoreCase);
 
     public static ScheduleDefinition Read(ref FieldReader reader)
     {

@@ -1,12 +1,14 @@
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Background.Digests;
+using Wiber.Node.Background.Jobs;
 using Wiber.Node.Background.Retention;
 using Wiber.Node.Broker.Retention;
+using Wiber.Node.Raft;
 using Wiber.Node.Storage.Space;
 
 namespace Wiber.Node.Host.Composition;
 
-/// <summary>The jobs that remove messages, groups, producers and log segments.</summary>
+/// <summary>The jobs that remove messages, groups, producers and log segments, and that end overdue jobs.</summary>
 internal sealed class RetentionServices : IDisposable
 {
     public RetentionServices(NodeEnvironment env, ClockServices clocks, StorageServices storage, DigestJob digests)
@@ -29,9 +31,13 @@ internal sealed class RetentionServices : IDisposable
         });
         env.Jobs.Add(Parts.CreateJobs());
         env.Jobs.Add([new KeyIndexJob(Parts)]);
+        env.Jobs.Add(
+            [new StartDeadlineJob(data.Broker, FindLedTerm, () => clocks.Synchronizer.Elapsed, () => clocks.Synchronizer.Timestamp)]);
     }
 
     public RetentionParts Parts { get; }
 
     public void Dispose() => Parts.Ages.Save();
+
+    private Term? FindLedTerm() => Parts.Status() is { Role: Role.Leader, Term: var term } && !Parts.IsAtReserve() ? term : null;
 }

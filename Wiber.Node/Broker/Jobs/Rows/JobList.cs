@@ -72,4 +72,10 @@ internal enum JobMark
 
     /// <summary>See <see cref="StartPace"/>.</summary>
     LastStart = 105,
+
+    /// <summary>For each tick of a <see cref="WaitClock"/>, the timestamp of its entry.</summary>
+    TickTime = 106,
+
+    /// <summary>For each tick, the index of its entry.</summary>
+    TickIndex = 107,
 }

@@ -65,6 +65,22 @@ internal abstract class JobLedger(GroupStep step, GroupEdit edit)
     /// <summary>Takes a job from its holder. It ends instead of waiting if it was cancelled or its message was removed.</summary>
     public abstract void Return(Job job, JobState state);
 
+    /// <summary>Applies a scan, unless it is outdated or the queue lacks the capacity.</summary>
+    public bool TryAdd(JobScan scan)
+    {
+        bool IsNext(ScannedRange range) =>
+            edit.Group.FindOffset(new TopicPartition(scan.Topic, range.Partition))?.NextToScan == range.From
+            && range.To <= step.Topics.FindBounds(new TopicPartition(scan.Topic, range.Partition))?.EndOffset;
+
+        if (scan.JobCount > step.Table.FindJobCapacity(Queue) || !scan.Ranges.All(IsNext))
+        {
+            return false;
+        }
+
+        Add(scan);
+        return true;
+    }
+
     /// <summary>Adds the jobs of a scan that starts at the scan offsets.</summary>
     public abstract void Add(JobScan scan);
 

@@ -87,12 +87,14 @@ internal sealed partial class JobTransitions
         var state = new JobState(0, run.Key, run.Kibibytes);
         if (row is { State.Phase: JobPhase.Unscanned } noted)
         {
-            Move(noted, Admit(id, state with { TimeUs = Step.TimestampUs, Attempts = noted.State.Attempts, Note = noted.State.Note }));
+            long timeUs = DeadlineMs > 0 ? noted.State.TimeUs : Step.TimestampUs;
+            Move(noted, Admit(id, state with { TimeUs = timeUs, Attempts = noted.State.Attempts, Note = noted.State.Note }));
         }
         else if (row is null)
         {
             // A delay is left if the queue did not read the partition when the job was stored, or replays a job that ran early.
             bool isDue = run.DueUs <= Step.Topics.Rewinds.ToCluster(Step.TimestampUs);
+            state = DeadlineMs > 0 && run.DueUs > 0 ? state with { TimeUs = Step.TimestampUs } : state;
             var job = new JobSpan(id, Admit(id, state, new JobStart { DueUs = isDue ? 0 : run.DueUs }));
             Insert(job);
             if (job.State.IsHeld)

@@ -5,14 +5,16 @@ namespace Wiber.Node.Broker.Jobs.Transitions;
 // Whether a job may run. It is asked when the job is stored, when it joins the line of its key, and before each lease.
 internal sealed partial class JobTransitions
 {
-    public override bool TryDefer(Job job)
+    public override bool TryDefer(Job job) => TryDefer(new JobSpan(job.Id, job.State));
+
+    private bool TryDefer(JobSpan job)
     {
         if (FindWait(job.Id, job.State) is not { } waiting)
         {
             return false;
         }
 
-        Move(new JobSpan(job.Id, job.State), waiting);
+        Move(job, waiting);
         return true;
     }
 

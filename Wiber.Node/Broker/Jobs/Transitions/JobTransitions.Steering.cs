@@ -120,14 +120,17 @@ internal sealed partial class JobTransitions
 
     private JobSpan Annotate(JobSpan job, JobNote note) => Replace(job, job.State with { Note = note });
 
-    /// <summary>Ends a delay. A job past the scan offset waits for the scan, or it would overtake earlier jobs of its key.</summary>
+    /// <summary>
+    /// Ends a delay. A job past the scan offset waits for the scan, or it would overtake earlier jobs of its key. It keeps a row only
+    /// for its note, or for the time from which its deadline counts.
+    /// </summary>
     private void Wake(JobSpan job, JobNote? note)
     {
         JobState state = job.State with { TimeUs = Step.TimestampUs, Note = note };
         Move(
             job,
             job.Id.Offset < Touch(job.Id.Partition) ? Admit(job.Id, state)
-                : note is null ? null
+                : note is null && DeadlineMs == 0 ? null
                 : state with { Phase = JobPhase.Unscanned });
     }
 
@@ -148,6 +151,7 @@ internal sealed partial class JobTransitions
             RowsOf(partition)[JobMark.Ahead, partition.Partition] +=
                 ListRows(first, end, JobRows.All).Sum(row => row.CountBetween(first.Offset, end));
             ScanOffsets[partition] = first.Offset;
+            RestartDeadlines(partition);
             NoteForRuns(first, end);
             SetHorizon(partition, Math.Min(first.Offset, Queue.FindHorizon(partition)!.Value));
             budget -= rows.Length + 1;

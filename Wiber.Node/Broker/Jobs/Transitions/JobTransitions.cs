@@ -228,7 +228,8 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
         if (HoldsKey(before) && !HoldsKey(next) && Queue.FindRows(id.Partition.Topic) is { } rows
             && rows.FindFirst(JobList.ByKey, before.Key) is { } first && rows.Find(first.Id) is { } blocked)
         {
-            Move(blocked, blocked.State with { Phase = JobPhase.Waiting, TimeUs = Step.TimestampUs });
+            long timeUs = _isEndingOverdue ? Math.Max(before.TimeUs, blocked.State.TimeUs) : Step.TimestampUs;
+            Move(blocked, blocked.State with { Phase = JobPhase.Waiting, TimeUs = timeUs });
         }
     }
 

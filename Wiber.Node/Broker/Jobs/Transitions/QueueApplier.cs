@@ -72,7 +72,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
         }
 
         JobState?[] failed = [.. command.Failures.Select(Fail)];
-        bool isScanned = command.Scan is { } scan && TryAdd(scan);
+        bool isScanned = command.Scan is { } scan && ledger.TryAdd(scan);
         List<Job> leased = command.Max > 0 ? Lease() : [];
         ledger.Complete();
         return new QueueOutcome(
@@ -184,21 +184,6 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
 
     private string Fit(string error) =>
         _queue.ErrorChars < QueueLimits.ErrorCharsPerQueue ? error : JobNote.Shorten(error, QueueLimits.ShortErrorChars);
-
-    private bool TryAdd(JobScan scan)
-    {
-        bool IsNext(ScannedRange range) =>
-            edit.Group.FindOffset(new TopicPartition(scan.Topic, range.Partition))?.NextToScan == range.From
-            && range.To <= step.Topics.FindBounds(new TopicPartition(scan.Topic, range.Partition))?.EndOffset;
-
-        if (scan.JobCount > step.Table.FindJobCapacity(_queue) || !scan.Ranges.All(IsNext))
-        {
-            return false;
-        }
-
-        ledger.Add(scan);
-        return true;
-    }
 
     private List<Job> Lease()
     {
