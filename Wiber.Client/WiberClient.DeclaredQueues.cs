@@ -152,6 +152,12 @@ public sealed partial class WiberClient
         {
             throw NeedsUpgrade(error, "declared queues");
         }
+        catch (WiberApiException error) when (error.IsOfRequestItself && policy is { RateLimit: not null } or { StartWithinMs: not null })
+        {
+            await ThrowIfOlderAsync(StartLimitsVersion, "a rate limit or a deadline to start", error, cancellationToken)
+                .ConfigureAwait(false);
+            throw;
+        }
         catch (WiberApiException error) when (error.IsOfRequestItself && (policy?.MaxRunning is not null || query.Contains('&')))
         {
             await ThrowIfOlderAsync(RunsVersion, "replacing a policy, or one with a running limit", error, cancellationToken)

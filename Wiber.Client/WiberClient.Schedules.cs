@@ -18,7 +18,7 @@ public sealed partial class WiberClient
 
     /// <summary>Creates a schedule. The call also succeeds if the schedule exists with the same settings.</summary>
     /// <param name="name">The name of the schedule.</param>
-    /// <param name="cron">A cron expression with five fields, or six with the second first.</param>
+    /// <param name="cron">A cron expression with five fields, or six with the second first; or an interval such as <c>@every 45m</c>.</param>
     /// <param name="topic">The topic to publish to.</param>
     /// <param name="message">The message. It must not have an ID, a timestamp, a delay or an expected offset.</param>
     /// <param name="options">The time zone and other settings, or null for the defaults.</param>
@@ -60,7 +60,7 @@ public sealed partial class WiberClient
             json.WriteEndObject();
         }
 
-        return PutScheduleAsync(SchedulePath(name), body.WrittenMemory, options, cancellationToken);
+        return PutScheduleAsync(SchedulePath(name), body.WrittenMemory, cron, options, cancellationToken);
     }
 
     /// <summary>Pauses a schedule. It publishes no occurrence after the call has returned.</summary>
@@ -93,11 +93,17 @@ public sealed partial class WiberClient
 
     private static string SchedulePath(string name) => "/v1/schedules/" + PathSegment(name, "schedule");
 
-    private async Task<Schedule> PutScheduleAsync(string path, ReadOnlyMemory<byte> body, ScheduleOptions options, CancellationToken token)
+    private async Task<Schedule> PutScheduleAsync(
+        string path, ReadOnlyMemory<byte> body, string cron, ScheduleOptions options, CancellationToken token)
     {
         try
         {
             return await ChangeScheduleAsync(HttpMethod.Put, path, body, token).ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (error.Code == "invalid_argument" && cron.StartsWith("@every ", StringComparison.Ordinal))
+        {
+            await ThrowIfOlderAsync(StartLimitsVersion, "intervals", error, token).ConfigureAwait(false);
+            throw;
         }
         catch (WiberApiException error) when (options.SkipIfUnfinished && error.Code == "invalid_argument")
         {

@@ -11,6 +11,7 @@ public sealed partial class WiberClient
     private const int JobOutputVersion = 6;
     private const int JobRecordsVersion = 7;
     private const int RunsVersion = 8;
+    private const int StartLimitsVersion = 9;
 
     private static WiberApiException NeedsUpgrade(WiberApiException error, string feature) => new(
         error.Code, error.Status, $"a node runs an older release that does not support {feature}; upgrade all nodes", error);

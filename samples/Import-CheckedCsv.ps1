@@ -4,9 +4,9 @@
 .SYNOPSIS
     Returns every row of a CSV file, or throws before it returns any.
 .DESCRIPTION
-    Import-Csv silently loses data after an unbalanced quote, and in a row with too many fields. This script rejects such a file.
-    It skips empty rows and the lines above the header, and accepts commas, semicolons and tabs. The file must be UTF-8 or UTF-16,
-    and fit in memory.
+    Import-Csv silently loses data after an unbalanced quote, and in a row with too many fields. This script rejects such a file,
+    and one without rows. It skips empty rows and the lines above the header, and accepts commas, semicolons and tabs.
+    The file must be UTF-8 or UTF-16, and fit in memory.
 .EXAMPLE
     ./Import-CheckedCsv.ps1 customers.csv -Column Customer
 #>
@@ -70,6 +70,10 @@ $rows = "`n$table" |
     ConvertFrom-Csv -Delimiter $header.Delimiter -Header (Get-ColumnName $table $header) |
     Where-Object { -join $_.PSObject.Properties.Value -match '\S' } |
     Select-Object -Skip 1
+if (-not $rows) {
+    throw "$Path has no rows"
+}
+
 if ($rows | Where-Object { $_.$Column -notmatch '\S' }) {
     throw "$Path has a row without a $Column"
 }

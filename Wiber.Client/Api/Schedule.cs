@@ -4,7 +4,7 @@ using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Api;
 
-/// <summary>Represents a schedule, which publishes a message at each occurrence of a cron expression.</summary>
+/// <summary>Represents a schedule, which publishes a message at each occurrence of a cron expression or an interval.</summary>
 public sealed class Schedule
 {
     internal Schedule(JsonElement json) => Json = json;
@@ -12,7 +12,7 @@ public sealed class Schedule
     /// <summary>Gets the name, which is unique in the cluster.</summary>
     public string Name => Text("name")!;
 
-    /// <summary>Gets the cron expression.</summary>
+    /// <summary>Gets the cron expression, or the interval with its start, such as <c>@every 45m from 2027-01-04T09:00</c>.</summary>
     public string Cron => Text("cron")!;
 
     /// <summary>Gets the name of the time zone in which <see cref="Cron"/> is evaluated.</summary>
@@ -43,7 +43,7 @@ public sealed class Schedule
     /// <summary>Gets the number of occurrences that <see cref="SkipIfUnfinished"/> has skipped.</summary>
     public long Skipped => Find("skipped")?.GetInt64() ?? 0;
 
-    /// <summary>Gets a warning if <see cref="Cron"/> has another meaning in Unix cron, Quartz or AWS, or null.</summary>
+    /// <summary>Gets a warning if the schedule may not do what it seems to, as with an uneven step in <see cref="Cron"/>, or null.</summary>
     public string? Warning => Find("warning")?.GetString();
 
     /// <summary>Gets the time of the last message in UTC, or null if the schedule has not run yet.</summary>
@@ -61,6 +61,9 @@ public sealed class Schedule
 
     /// <summary>Gets the message in the form of the HTTP API, or null if the caller may not read the topic.</summary>
     public JsonElement? Message => Find("message");
+
+    /// <summary>The expression for a table, which shows the next run instead of an interval's start.</summary>
+    internal string ShortCron => Cron.Split(" from ")[0];
 
     internal JsonElement Json { get; }
 

@@ -64,7 +64,8 @@ internal sealed class WorkCheck(ClusterSurvey cluster, IClusterAdvice advice)
             "Queue",
             queue,
             "jobs are waiting, but the queue has no worker",
-            "Start a worker. Pause the queue if the jobs should wait, or delete it if it is unused.")
+            "Start a worker. Pause the queue if the jobs should wait, or delete it if it is unused. "
+                + "To end jobs that wait too long, give the queue a deadline to start (--start-within, -StartWithin).")
             with { Kind = "no-worker", IsTimed = true }),
         .. OmitDetailed(cluster.Links.Center?.StuckGroups, WorkProblem.StalledGroup).Select(group => ClusterFinding.Warning(
             "Group",

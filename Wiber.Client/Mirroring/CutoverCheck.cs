@@ -195,6 +195,11 @@ public sealed class CutoverCheck
                 _reasons.Add(losses);
             }
 
+            if (groups.StartLimits.FindDifference(group, onTarget) is { } difference)
+            {
+                _reasons.Add(difference);
+            }
+
             HashSet<(string, int)> known =
                 [.. (onTarget?.Partitions ?? []).Where(each => each.Offset >= 0).Select(each => (each.Topic, each.Partition))];
             if (group.Members.Count > 0)

@@ -11,6 +11,8 @@ internal sealed class GroupMirror(MirrorContext context)
 
     private readonly PatientCalls _calls = context.CallsOf("group offset translation");
 
+    public StartLimitMirror StartLimits => new(context, _calls);
+
     /// <summary>Returns the positions of the groups that read a partition's topic, in ascending order.</summary>
     public static GroupPosition[] PositionsIn(
         PartitionPair pair, IEnumerable<(GroupDescription Source, GroupDescription? Target)> groups) =>
@@ -47,6 +49,11 @@ internal sealed class GroupMirror(MirrorContext context)
         if (group.Paused && onTarget?.Paused != true)
         {
             context.Warn($"group {group.Group} is paused on the source but not on the target");
+        }
+
+        if (StartLimits.Applies(group))
+        {
+            return;
         }
 
         if (group.Jobs?.MaxRunning is { } limit && onTarget?.Jobs?.MaxRunning is null)
@@ -99,7 +106,14 @@ internal sealed class GroupMirror(MirrorContext context)
         foreach (IGrouping<string, CommitOffset> group in offsets.GroupBy(each => each.Group, each => each.Offset)
             .OrderBy(each => each.Key, StringComparer.Ordinal))
         {
-            if (await TryCommitAsync(group.Key, group, cancellationToken).ConfigureAwait(false))
+            Task<bool> CommitAsync() => TryCommitAsync(group.Key, group, cancellationToken);
+
+            (GroupDescription source, GroupDescription? target) = idle.Find(each => each.Source.Group == group.Key);
+            bool hasMoved = group.Any(offset => target?.Partitions.Any(
+                each => (each.Topic, each.Partition) == (offset.Topic, offset.Partition) && each.Offset >= offset.Offset) != true);
+            if (await (StartLimits.Applies(source)
+                ? StartLimits.CopyAsync(source, target, hasMoved, CommitAsync, cancellationToken)
+                : CommitAsync()).ConfigureAwait(false))
             {
                 moved.Add(group.Key);
             }

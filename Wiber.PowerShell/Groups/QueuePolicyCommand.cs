@@ -59,6 +59,26 @@ public abstract class QueuePolicyCommand : ClusterCommand
     [NotBlank]
     public int MaxRunning { get; set; }
 
+    /// <summary>
+    /// Specifies how many jobs all workers together may start, such as 5/s, 30/m or 100/15m, or 0 for no limit. Starts are spaced
+    /// evenly, and retries count. A new policy has none.
+    /// </summary>
+    [Parameter]
+    [ValidateNotNullOrEmpty]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [NoScriptBlock]
+    public string? RateLimit { get; set; }
+
+    /// <summary>
+    /// Specifies how long a job may wait for a worker before it is dead, such as 2h, or 0 for no deadline. A pause and an outage of
+    /// the cluster do not count. A new policy has none.
+    /// </summary>
+    [Parameter]
+    [DurationTransformation]
+    [ValidateDuration(0, 31_622_400_000)]
+    [ArgumentCompleter(typeof(WaitCompleter))]
+    public object? StartWithin { get; set; }
+
     /// <summary>Receives the arguments that match no parameter, to reject them with a remedy.</summary>
     [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
     public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
@@ -77,6 +97,9 @@ public abstract class QueuePolicyCommand : ClusterCommand
             TimeLimitMs = ToMilliseconds(TimeLimit),
             RetentionMs = Retention is null ? null : ToMilliseconds(ReadRetention(Argument.Unwrap(Retention))),
             KeepOutput = IsSpecified(nameof(KeepOutput)) ? KeepOutput.IsPresent : null,
+            RateLimit = RateLimit is null || JobRate.TryParse(RateLimit, out _) ? RateLimit : throw CommandException.InvalidArgument(
+                $"invalid -RateLimit {RateLimit}: {JobRate.Expected}", "Specify a number, a slash and a period.", RateLimit),
+            StartWithinMs = ToMilliseconds(StartWithin),
         };
     }
 

@@ -71,6 +71,9 @@ public sealed class WiberConsumerGroup
     /// <summary>The limit of a queue's running jobs, or null. See Set-WiberConsumerGroup.</summary>
     public int? MaxRunning => _group.Jobs?.MaxRunning;
 
+    /// <summary>When a queue's last waiting job can start if the rate limit is holding the jobs, or null.</summary>
+    public DateTimeOffset? RateLimitedUntil => _group.Jobs?.RateLimitedUntil;
+
     /// <summary>The policy of a declared queue, or null.</summary>
     public WiberQueuePolicy? Policy => _group.Jobs?.Policy is { } policy ? new(Group, policy, Config) : null;
 

@@ -34,6 +34,12 @@ public sealed class WiberQueuePolicy
     /// <summary>The maximum number of running jobs across all workers, or 0 for no limit.</summary>
     public int MaxRunning => _policy.MaxRunning ?? 0;
 
+    /// <summary>The maximum rate of starts across all workers, such as 30/m, or 0 for no limit.</summary>
+    public string RateLimit => _policy.RateLimit ?? "0";
+
+    /// <summary>How long a job may wait for a worker before it is dead, or zero for no deadline.</summary>
+    public TimeSpan StartWithin => _policy.StartWithin ?? TimeSpan.Zero;
+
     /// <summary>The cluster, as -Config takes it.</summary>
     public string Config { get; }
 
@@ -44,5 +50,7 @@ public sealed class WiberQueuePolicy
         _policy.TimeLimitMs is > 0 and long limit ? $"time limit {Quantity.Time(limit)}" : "no time limit",
         $"backoff {Quantity.Time(_policy.PauseMs ?? 0)} to {Quantity.Time(_policy.PauseMsMax ?? 0)}",
         _policy.RetentionMs is > 0 and long age ? $"done jobs kept for {Quantity.Time(age)}" : "done jobs kept indefinitely",
-        KeepOutput ? "output kept" : "output not kept");
+        KeepOutput ? "output kept" : "output not kept")
+        + (_policy.RateLimit is { } rate ? $", rate limit {rate}" : "")
+        + (_policy.StartWithinMs is { } deadline ? $", start within {Quantity.Time(deadline)}" : "");
 }

@@ -91,6 +91,9 @@ public sealed class WiberJob
     /// <summary>The run that a postponed job waits for, or null.</summary>
     public string? WaitsFor => _job.WaitsFor;
 
+    /// <summary>If the rate limit is holding this job, when the queue's last waiting job can start; otherwise null.</summary>
+    public DateTimeOffset? RateLimitedUntil => _job.RateLimitedUntil;
+
     /// <summary>
     /// The outcome and counts of the run that begins with this job, or null if it has no children and no schedule.
     /// </summary>

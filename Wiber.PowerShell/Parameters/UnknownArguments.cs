@@ -18,6 +18,7 @@ internal static class UnknownArguments
             "A job has only data, its payload. The code is the -ScriptBlock or -FilePath of Register-WiberHandler"),
         (["Concurrency", "MaxConcurrency", "Parallel", "ThrottleLimit", "Workers"],
             "Register-WiberHandler -Parallel runs several jobs at a time, and a queue's -MaxRunning limits all workers together"),
+        (["Deadline", "Expires", "TimeToLive"], "A queue's deadline to start is set with New-WiberQueue -StartWithin"),
         (["Priority"], "Jobs have no priority, so give urgent jobs their own queue"),
         (["Wait"], "To wait for jobs, pipe them to Wait-WiberJob or Receive-WiberJob -Wait"),
     ];

@@ -9,7 +9,7 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Schedules;
 
-/// <summary>Creates a schedule that publishes a message by cron expression.</summary>
+/// <summary>Creates a schedule that publishes a message by cron expression or at an interval.</summary>
 /// <remarks>
 /// The cluster publishes the message exactly once per occurrence, with the ID NAME@TIME. The cmdlet also succeeds if the schedule
 /// exists with the same settings. A piped schedule is copied to the connected cluster, or to that of -Config. It keeps the
@@ -43,7 +43,10 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     [NoScriptBlock]
     public string Name { get; set; } = "";
 
-    /// <summary>Specifies the cron expression: minute, hour, day, month and weekday, optionally after the second.</summary>
+    /// <summary>
+    /// Specifies the cron expression: minute, hour, day, month and weekday, optionally after the second. It can also be an interval
+    /// with an optional start, such as '@every 45m' or '@every 2w from 2027-01-04T09:00'.
+    /// </summary>
     [Parameter(Mandatory = true, Position = 1, ValueFromPipelineByPropertyName = true)]
     [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(NoCompleter))]

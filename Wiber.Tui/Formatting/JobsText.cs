@@ -71,6 +71,11 @@ internal static class JobsText
         yield return ("key", job.Key);
         yield return ("worker", worker);
         yield return ("retry at", job.NextRetry is { } next ? formatTime(next) : null);
+        if (job.RateLimitedUntil is { } end)
+        {
+            yield return ("waits for", $"the rate limit; all waiting jobs start by {formatTime(end)}");
+        }
+
         yield return ("payload", job.LongPreview ?? job.Preview);
         if ((job.WaitsFor ?? job.Parent) is { } parent)
         {

@@ -82,6 +82,16 @@ internal static class QueuesText
             yield return ("running jobs", $"at most {limit}");
         }
 
+        if ((summary?.DescribeRateLimit(DateTimeOffset.UtcNow) ?? policy.RateLimit) is { } rate)
+        {
+            yield return ("rate limit", rate);
+        }
+
+        if (policy.StartWithinMs > 0)
+        {
+            yield return ("deadline to start", Time(policy.StartWithinMs));
+        }
+
         if (!isTerminal && paused is not null)
         {
             yield return ("state", paused);

@@ -26,7 +26,7 @@ internal static class SchedulesText
             table.Add(
             [
                 new Cell(schedule.Name),
-                new Cell(schedule.Cron),
+                new Cell(palette.Width is null ? schedule.Cron : schedule.ShortCron),
                 new Cell(schedule.TimeZone),
                 new Cell(schedule.Topic),
                 new Cell(schedule.Missed.ToString().ToLowerInvariant()),

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using Wiber.Client.Api.Groups;
 using Wiber.Tui.CommandLine;
 
@@ -32,13 +33,24 @@ internal sealed class PolicyArguments
         CustomParser = NumberRule.Whole("--max-running", 0, int.MaxValue),
     };
 
+    private readonly Option<string?> _rateLimit = new("--rate-limit")
+    {
+        Description = "Start at most this many jobs across all workers, evenly spaced, such as 5/s or 100/15m; or any number with 0. "
+            + "Initially 0.",
+        HelpName = "RATE",
+        CustomParser = ParseRate,
+    };
+
+    private readonly Option<long?> _startWithin =
+        Time("--start-within", daysMax: 366, "A job is dead if no worker starts it within this time, or never with 0. Initially 0.");
+
     private readonly Option<bool?> _keepOutput = new("--keep-output") { Description = "Store each job's output: true or false. Initially true." };
 
     public PolicyArguments(Verb verb)
     {
         verb.DefinesJobs = true;
         Array.ForEach<Option>(
-            [_attempts, _pause, _longestPause, _timeLimit, _retention, _keepOutput, _maxRunning], verb.Options.Add);
+            [_attempts, _pause, _longestPause, _timeLimit, _retention, _keepOutput, _maxRunning, _rateLimit, _startWithin], verb.Options.Add);
     }
 
     public QueuePolicy Read(ParseResult arguments) => new()
@@ -50,7 +62,20 @@ internal sealed class PolicyArguments
         RetentionMs = arguments.GetValue(_retention),
         KeepOutput = arguments.GetValue(_keepOutput),
         MaxRunning = (int?)arguments.GetValue(_maxRunning),
+        RateLimit = arguments.GetValue(_rateLimit),
+        StartWithinMs = arguments.GetValue(_startWithin),
     };
+
+    private static string ParseRate(ArgumentResult result)
+    {
+        string text = result.Tokens[0].Value;
+        if (!JobRate.TryParse(text, out _))
+        {
+            result.AddError($"invalid --rate-limit \"{text}\": {JobRate.Expected}");
+        }
+
+        return text;
+    }
 
     private static Option<long?> Time(string name, int daysMax, string description) => new(name)
     {

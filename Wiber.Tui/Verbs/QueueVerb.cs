@@ -50,6 +50,7 @@ internal static class QueueVerb
             Examples:
               wiber queue create reports
               wiber queue create videos --attempts 3 --time-limit 6h --max-running 4 --force
+              wiber queue create mail --rate-limit 30/m --start-within 2h
             """);
         var policy = new PolicyArguments(verb);
         var runExisting = new Option<bool>("--run-existing") { Description = "Run the messages that the topic already has." };
@@ -86,7 +87,7 @@ internal static class QueueVerb
     {
         var verb = new Verb("show", "Show the status, jobs, workers and policy of a declared queue.", """
             With --json: {"queue", "topic", "policy": {"attempts", "pauseMs", "pauseMsMax", "timeLimitMs", "retentionMs", "keepOutput"}}.
-            A limited queue's policy also has "maxRunning", and a paused queue has "paused": true.
+            A policy also has "maxRunning", "rateLimit" and "startWithinMs" if they are set, and a paused queue has "paused": true.
 
             Examples:
               wiber queue show reports

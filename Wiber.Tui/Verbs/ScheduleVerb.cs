@@ -74,11 +74,13 @@ internal static class ScheduleVerb
             Examples:
               wiber schedule create nightly "0 2 * * *" --queue imports start --time-zone Europe/Berlin
               wiber schedule create probe "*/10 * * * * *" probes --missed none
+              wiber schedule create sync "@every 45m" --queue sync
             """);
         Argument<string> name = NameArgument();
         var cron = new Argument<string>("CRON")
         {
-            Description = "The cron expression, in quotes: minute, hour, day, month and weekday, optionally after the second.",
+            Description = "The cron expression, in quotes: minute, hour, day, month and weekday, optionally after the second. "
+                + "Or an interval with an optional start: \"@every 45m\", \"@every 2w from 2027-01-04T09:00\".",
         };
         var topic = new Argument<string>("TOPIC") { Description = "The topic. It is created if it does not exist." };
         var text = new Argument<string?>("TEXT") { Description = "The payload. Default: empty.", Arity = ArgumentArity.ZeroOrOne };

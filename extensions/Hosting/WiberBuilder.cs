@@ -116,7 +116,7 @@ public sealed class WiberBuilder
     /// </summary>
     /// <typeparam name="T">The job type.</typeparam>
     /// <param name="name">The name of the schedule, which is unique in the cluster.</param>
-    /// <param name="cron">A cron expression with five fields, or six with the second first.</param>
+    /// <param name="cron">A cron expression with five fields, or six with the second first; or an interval such as <c>@every 45m</c>.</param>
     /// <param name="queue">The declared queue.</param>
     /// <param name="job">The payload of each run.</param>
     /// <param name="options">

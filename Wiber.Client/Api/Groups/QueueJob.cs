@@ -151,6 +151,7 @@ public sealed class QueueJob
     /// <summary>Returns one line for a table: what the job waits for, its progress, or its last error.</summary>
     internal string? DescribeLatest(int errorCharsMax = JobError.SummaryCharsMax) =>
         WaitsFor is not null ? $"waits for run {WaitsFor}"
+        : RateLimitedUntil is not null && LastError is null ? "waits for the rate limit"
         : Progress ?? (LastError is null ? null : JobError.Summarize(LastError, errorCharsMax));
 }
 

@@ -1,3 +1,5 @@
+using Wiber.Client.Text;
+
 namespace Wiber.Client.Api.Groups;
 
 /// <summary>A queue as every front end shows it: one status word, and its counts.</summary>
@@ -22,6 +24,11 @@ internal sealed record QueueSummary(GroupDescription Group, QueueJobs Jobs)
     public long Done => Jobs.Done;
 
     public int Workers => Group.Members.Count;
+
+    /// <summary>Returns the rate limit, and when the waiting jobs are through if it holds them; or null without a limit.</summary>
+    public string? DescribeRateLimit(DateTimeOffset now) => Jobs is { RateLimitedUntil: { } end, Policy.RateLimit: { } limit }
+        ? $"{limit} holds the waiting jobs; the last starts in {Quantity.RoughTime(Math.Max(1, (long)(end - now).TotalSeconds) * 1_000)}"
+        : Jobs.Policy?.RateLimit;
 
     /// <summary>Returns null for a consumer group.</summary>
     public static QueueSummary? Of(GroupDescription group) => group.Jobs is { } jobs ? new(group, jobs) : null;

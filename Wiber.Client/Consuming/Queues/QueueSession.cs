@@ -220,7 +220,7 @@ internal sealed class QueueSession
             await Results.FlushAsync(cancellationToken).ConfigureAwait(false);
             GroupDescription queue = await _client.GetGroupAsync(_requests.Group, cancellationToken).ConfigureAwait(false);
             LeaseRequest request = CreateRequest() with { Max = 1 };
-            if (!_buffer.IsStarved || _expectsJobs)
+            if (!_buffer.IsStarved || _expectsJobs || queue.Jobs?.RateLimitedUntil is not null)
             {
                 return false;
             }

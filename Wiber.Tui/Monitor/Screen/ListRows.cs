@@ -83,7 +83,7 @@ internal static class ListRows
     private static Cell[] Schedule(Schedule schedule, string target, DateTimeOffset now) =>
     [
         new Cell(schedule.Name),
-        new Cell(Short(schedule.Cron)),
+        new Cell(Short(schedule.ShortCron)),
         new Cell(Short(schedule.TimeZone)),
         new Cell(Short(target)),
         new Cell(ShortText.Of(schedule.NextRun - now)),

@@ -1,4 +1,5 @@
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Text;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Pages;
 
@@ -13,8 +14,8 @@ internal static class PageSummary
         Cell[] staleness = page is { Problem: { } problem } and not ListPage { Count: 0 } ? [new Cell($"not current: {problem}", Tone.Bad)] : [];
         IEnumerable<string> lines = page switch
         {
-            GroupPage group => [.. Counts(group.Group), DescribeOldest(group, now)],
-            JobsPage { Queue: { } queue } => Counts(queue),
+            GroupPage group => [.. Counts(group.Group, now), DescribeOldest(group, now)],
+            JobsPage { Queue: { } queue } => Counts(queue, now),
             JobsPage { Loaded.Run: { } run } => [$"{run.State} after {ShortText.Of(run.Measure(now))}: {run}"],
             _ => [],
         };
@@ -32,7 +33,7 @@ internal static class PageSummary
             : page.Group.Lag == 0 ? "none" : "-");
     }
 
-    private static IEnumerable<string> Counts(GroupDescription group)
+    private static IEnumerable<string> Counts(GroupDescription group, DateTimeOffset now)
     {
         if (QueueSummary.Of(group) is { } queue)
         {
@@ -43,6 +44,15 @@ internal static class PageSummary
                 ", ",
                 others.Where(each => each.Count > 0).Select(each => $"{each.Count} {each.State}")
                     .Append($"{queue.Workers} {(queue.Workers == 1 ? "worker" : "workers")}"));
+            if (queue.DescribeRateLimit(now) is { } rate)
+            {
+                yield return $"rate limit {rate}";
+            }
+
+            if (queue.Jobs.Policy?.StartWithinMs is { } deadlineMs)
+            {
+                yield return $"jobs must start within {Quantity.Time(deadlineMs)}";
+            }
         }
         else if (group.Expired > 0)
         {

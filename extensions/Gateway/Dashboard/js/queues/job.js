@@ -16,7 +16,7 @@ import { describeRun, runAddress, tones } from './states.js';
  *   name: string, shortName: string, id?: string, key?: string, preview?: string, longPreview?: string,
  *   workerName?: string, since?: string, nextRetry?: string, lastError?: string,
  *   time?: string, failedAt?: string, errorSummary?: string, progress?: string, lastAttempt?: Attempt, changedBy?: string, changedAt?: string,
- *   parent?: string, waitsFor?: string, followUpLevel?: number,
+ *   parent?: string, waitsFor?: string, rateLimitedUntil?: string, followUpLevel?: number,
  *   run?: import('./states.js').RunSummary, canRetry: boolean, canCancel: boolean }} Job
  * @typedef {{ job: Job }} JobView The node's job, beside the values that the gateway adds.
  * @typedef {(pressed: HTMLElement, action: 'retry' | 'cancel', jobs: Job[]) => unknown} Act
@@ -62,7 +62,7 @@ export function jobRow(job, choose, act) {
       setClass(state, tones[job.state] ?? '');
       [
         job.time && moment(job.time), job.preview,
-        job.waitsFor ? `waits for run ${job.waitsFor}` : job.progress ?? job.errorSummary,
+        job.waitsFor ? `waits for run ${job.waitsFor}` : job.progress ?? job.errorSummary ?? (job.rateLimitedUntil && 'waits for the rate limit'),
         job.attempts || null, job.nextRetry && relative(job.nextRetry), job.key, job.workerName, job.queue,
       ].forEach((value, i) => setText(cells[i], value));
     },
@@ -145,6 +145,7 @@ function factsOf(job) {
     Queue: job.queue,
     Since: job.since && moment(job.since),
     'Waits for run': job.waitsFor,
+    'Rate limit': job.rateLimitedUntil && `all waiting jobs start by ${moment(job.rateLimitedUntil)}`,
     Run: job.run && describeRun(job.run),
     Progress: job.progress,
     'Last failure': job.state !== 'dead' && job.failedAt && moment(job.failedAt),

@@ -1,7 +1,7 @@
 // The names and colors of the states of jobs and runs.
 
 import { addressOf } from '../core/address.js';
-import { count, duration } from '../core/format.js';
+import { count, duration, moment } from '../core/format.js';
 
 /**
  * @typedef {{ id: string, state: string, unfinished: number, done: number, dead: number, cancelled: number, startedAt: string,
@@ -47,14 +47,29 @@ export const jobColumns = mainStates.map(state => ({
   className: 'number jobs',
 }));
 
+/** @typedef {{ maxRunning?: number, rateLimitedUntil?: string, policy?: { rateLimit?: string, startWithinMs?: number } }} QueueLimits */
+
 /**
- * @param {{ group: string, counts: Record<string, number>, jobs: { maxRunning?: number } }} queue
+ * @param {string} state
+ * @param {QueueLimits} limits
+ * @returns {string[]} the limits that apply to the jobs in a state
+ */
+const limitsOf = (state, { maxRunning, rateLimitedUntil, policy }) => [
+  state === 'running' && maxRunning ? `limit ${count(maxRunning)}` : '',
+  state === 'waiting' && policy?.rateLimit
+    ? `rate limit ${policy.rateLimit}${rateLimitedUntil ? ` holds them until ${moment(rateLimitedUntil)}` : ''}`
+    : '',
+  state === 'waiting' && policy?.startWithinMs ? `must start within ${duration(policy.startWithinMs)}` : '',
+].filter(Boolean);
+
+/**
+ * @param {{ group: string, counts: Record<string, number>, jobs: QueueLimits }} queue
  * @param {string | null} shown the state whose jobs are listed
  * @returns {import('../core/tiles.js').Tile[]}
  */
 export function jobTiles({ group, counts, jobs }, shown) {
   return [...mainStates, 'cancelled', 'expired'].map(state => ({
-    label: titleOf(state) + (state === 'running' && jobs.maxRunning ? ` (limit ${count(jobs.maxRunning)})` : ''),
+    label: titleOf(state) + limitsOf(state, jobs).map(limit => ` (${limit})`).join(''),
     value: count(counts[state]),
     tone: countTone(state, counts[state]),
     href: addressOf('queues', [group], { state: state === shown ? '' : state }),

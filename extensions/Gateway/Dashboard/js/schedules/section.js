@@ -26,7 +26,7 @@ export function schedulesSection() {
   const columns = [
     { title: 'Schedule', value: each => each.name, className: 'name' },
     { title: 'State', value: stateOf, tone: stateTone, note: stateNote, className: 'status' },
-    { title: 'Cron', value: each => each.cron, note: each => each.timeZone, className: 'place' },
+    { title: 'Cron', value: each => each.cron.split(' from ')[0], note: each => each.timeZone, className: 'place' },
     { title: 'Target', id: 'topic', value: each => each.queue ? `queue ${each.queue}` : `topic ${each.topic}`, href: targetAddress },
     runColumn('Next run', 'nextRun'),
     runColumn('Last run', 'lastRun'),
