@@ -38,6 +38,25 @@ public sealed class MirrorQueueTests(MirrorClusters clusters)
         }
     }
 
+    [Fact]
+    public async Task A_rate_limit_and_a_deadline_move_with_their_queue_while_its_offsets_advance()
+    {
+        string queue = await clusters.CreateTopicAsync("first", "second");
+        await A.CreateQueueAsync(queue, new QueuePolicy { RateLimit = "30/m", StartWithinMs = 3_600_000, Attempts = 3 }, runExisting: true);
+        ClusterMirror mirror = await CopyAsync(clusters.SideA(), clusters.SideB(), queue);
+        Assert.Contains(
+            (await CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [queue])).Reasons,
+            reason => reason.Contains("rate limit", StringComparison.Ordinal));
+
+        Assert.Contains(queue, await mirror.CopyGroupsAsync());
+        await A.CancelJobsAsync(queue, [new JobRange { Topic = queue, Partition = 0, Offset = 0 }]);
+        Assert.Contains(queue, await mirror.CopyGroupsAsync());
+
+        Assert.True(await clusters.B.GetGroupAsync(queue) is
+            { Paused: true, Jobs: { Waiting: 1, Policy: { RateLimit: "30/m", StartWithinMs: 3_600_000, Attempts: 3 } } });
+        Assert.True((await CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [queue])).Ready);
+    }
+
     private async Task SetSecondJobAsync(string queue, string state)
     {
         var join = new GroupJoin { Topics = [queue], Queue = true, SessionTimeoutMs = 300_000 };

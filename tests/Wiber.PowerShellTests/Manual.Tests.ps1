@@ -183,7 +183,7 @@ Describe 'The recipe for a schema change' {
 Describe 'The job recipes' -Tag NotOnWine {
     BeforeAll {
         $ErrorActionPreference = 'Stop'
-        $null, $serverScript, $startEverywhere, $legacy = Get-GuideBlock job-recipes.md
+        $null, $serverScript, $startEverywhere, $legacy, $holidays = Get-GuideBlock job-recipes.md
         Push-Location $TestDrive
     }
 
@@ -202,6 +202,24 @@ Describe 'The job recipes' -Tag NotOnWine {
 
         $null = Invoke-Expression ($serverScript -replace '\$\(.*\)', 'other-server')
         $jobs | Receive-WiberJob -Wait -Timeout 60 | Should -Be cleared, cleared
+    }
+
+    It 'end the job of a server that stays down' {
+        $null = New-WiberQueue cleanup.gone -StartWithin 1s
+        $job = Start-WiberJob cleanup.gone | Wait-WiberJob -Timeout 60 3>$null
+        $job.State | Should -Be Dead
+        $job.LastError | Should -BeLike '*no worker started the job within 1s'
+        $serverScript | Should -Match '-StartWithin'
+    }
+
+    It 'skip a holiday' {
+        Set-Content Send-Invoices.ps1 "'sent'"
+        Set-Content holidays.txt '2001-12-25'
+        $null = Invoke-Expression $holidays
+        Start-WiberJob invoices | Receive-WiberJob -Wait -Timeout 60 | Should -Be sent
+
+        Add-Content holidays.txt (0, 1).ForEach({ (Get-Date).AddDays($_).ToString('yyyy-MM-dd') })
+        Start-WiberJob invoices | Receive-WiberJob -Wait -Timeout 60 | Should -Be 'skipped a holiday'
     }
 
     It 'run a script in another PowerShell, and fail its job on an error' {

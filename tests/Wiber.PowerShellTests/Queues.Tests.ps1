@@ -436,6 +436,7 @@ Describe 'The guide to nightly jobs' {
         @{ Case = 'the column in a note'; Text = "Sorted by;Customer`nCustomer;City`na;x"; Reason = 'more than one header' }
         @{ Case = 'other columns'; Text = "Client,City`na,x"; Reason = 'no header with the column Customer' }
         @{ Case = 'no text'; Text = ''; Reason = 'no header with the column Customer' }
+        @{ Case = 'no rows'; Text = "Customer,City`n,"; Reason = 'has no rows' }
         @{ Case = 'an empty cell'; Text = "Customer,City`nb,y`n,x"; Reason = 'a row without a Customer' }
         @{ Case = 'a legacy encoding'; Text = "Customer,City`na,K`u{f6}ln"; Reason = 'neither UTF-8 nor UTF-16' }
     ) {

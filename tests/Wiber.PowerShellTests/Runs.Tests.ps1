@@ -177,4 +177,22 @@ if ($Row.Amount -in 1500, 1700, 1900 -and -not (Test-Path fixed)) { throw 'no ac
         "$(Invoke-Expression $watch)" | Should -Be '3 done'
         Get-Content summaries | Should -Be 'Nightly import: 3 dead, 1998 done', 'Nightly import: 2 done'
     }
+
+    It 'sends the summary of a night with <Case>' -Tag InProcess -ForEach @(
+        @{ Case = 'no rows'; Rows = @(); Summary = '1 dead' }
+        @{ Case = 'a split that dies halfway'; Rows = 'a,1', 'b,2', 'b,3'; Summary = '1 dead, 2 done' }
+    ) {
+        Get-WiberHandler | Unregister-WiberHandler
+        Remove-Item summaries -ErrorAction Ignore
+        Set-Content customers.csv (@('Customer,Amount') + $Rows)
+        Set-Content Send-Summary.ps1 'Add-Content summaries $args'
+        Set-Content Import-Row.ps1 'param([psobject] $Row)'
+        Set-Content workers.ps1 ($workers -replace '.* -Problem .*')
+        Invoke-Expression ($install -replace 'Install-WiberWorker .*') 3>$null | Out-Null
+        Set-WiberQueue split -Attempts 2
+        $null = ./workers.ps1 3>$null
+
+        { Invoke-Expression $watch 3>$null } | Should -Throw '*is dead*'
+        Get-Content summaries | Should -BeLike "Nightly import: $Summary*"
+    }
 }

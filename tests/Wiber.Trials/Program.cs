@@ -54,6 +54,8 @@ return args switch
     ["idle", ("all" or "partitions" or "readers" or "groups" or "transactions") and var selection, .. var rest] =>
         await new IdleTrial(nodes: rest is [_, "1"] ? 1 : 3, messages: Number([.. rest.Take(1)], 3_000_000)).RunAsync(selection),
     ["job-cost", var before, var after, .. var rest] => await JobCostTrial.RunAsync(before, after, Number(rest, 1_000_000)),
+    ["rate-limit", .. var rest] => await RateLimitTrial.RunAsync(jobs: Number(rest, 5_000)),
+    ["rate-limit-cost", .. var rest] => await RateLimitTrial.CompareAsync(jobs: Number(rest, 200_000)),
     ["run-cost", .. var rest] => await RunCostTrial.RunAsync(jobs: Number(rest, 100_000)),
     ["job-rows", .. var rest] => await JobRowsTrial.RunAsync(jobs: Number([.. rest.Take(1)], 1_000_000), states: [.. rest.Skip(1)]),
     ["fair-rate", .. var rest] => await FairRateTrial.RunAsync(seconds: Number(rest, 120)),
@@ -153,6 +155,9 @@ static int Usage()
           job-cost OLD NEW [JOBS]
                                  JOBS (1,000,000) empty jobs on node programs OLD and NEW in turns: NEW is within 10 %, a page of
                                  jobs costs the same as with 1,000 waiting, and the state store does not grow as they finish
+          rate-limit [JOBS]      four workers run JOBS (5,000) at 100/s, and the leader is killed: no second has over 110 starts,
+                                 and the whole takes at most 5 % longer than the limit and the failover require
+          rate-limit-cost [JOBS] JOBS (200,000) empty jobs without a rate limit and below one, in turns: the limit costs under 3 %
           job-rows [JOBS [STATE...]]
                                  JOBS (1,000,000) dead, postponed and retrying jobs in turn: memory, a page, a lookup by id and a
                                  new job cost at most twice as much as with 1,000

@@ -79,6 +79,13 @@ internal static class SampleCommands
             ],
         },
         new LimitQueue("jobs", 4),
+        new EnforceDeadline("jobs")
+        {
+            WaitedMs = 1_000,
+            Scan = new JobScan(1, [new ScannedRange(0, 2, 4)], [new ScannedJobs(0, 2, 2, 7, 1) { DueUs = 9 }], 0),
+            Overdue = [new JobId(new(1, 0), 2)],
+            Dead = [(new JobId(new(1, 0), 1), new JobId(new(2, 0), 0))],
+        },
         new MaintainQueue("jobs") { CalendarUs = 5, ExpiredUs = 3 },
         new SteerJobs("jobs") { Retried = [new(new(1, 0), 7)], By = "ana" },
         new ResetOffsets("jobs", [new PartitionOffset(new(1, 0), 7)]) { SkipsJobs = true, By = "ana" },

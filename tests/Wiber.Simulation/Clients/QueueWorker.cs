@@ -113,7 +113,15 @@ internal sealed class QueueWorker
     {
         int attempts = _random.Next(5);
         var backoff = new RetryBackoff(_random.Next(1_000), 8_000);
-        var declaration = new QueueDeclaration(leader.Broker, Group, policy => policy with { Attempts = attempts, Backoff = backoff })
+        bool hasLimits = leader.Broker.Supports(ClusterFeature.StartLimits);
+        int startsPerSecond = QueueModel.StartsPerSecond * (_world.Mutant == Mutant.RateLimitDoubled ? 2 : 1);
+        var declaration = new QueueDeclaration(leader.Broker, Group, policy => policy with
+        {
+            Attempts = attempts,
+            Backoff = backoff,
+            Rate = hasLimits && backoff.FirstMs % 3 == 0 ? new(startsPerSecond, 1_000) : default,
+            StartWithinMs = hasLimits && backoff.FirstMs % 2 == 0 ? QueueModel.StartWithinMs : 0,
+        })
         {
             RetentionMs = _random.Next(3) == 0 ? null : _random.Next(_random.Next(2) == 0 ? 2_000 : 20_000),
         };

@@ -26,6 +26,7 @@ internal static class JobMutants
         }
 
         if (mutant is Mutant.TrimCutsOneTooMany or Mutant.DelayedRemovedUndelivered or Mutant.DelayedJobWokenEarly
+                or Mutant.DeadlineCountsDouble
             && batch.Proposals is [.., { Kind: EntryKind.Command } last]
             && BrokerCommand.TryDecode(last.Record.Span.Slice(LogRecordHeader.Bytes, last.BodyBytes), out BrokerCommand? command))
         {
@@ -56,6 +57,7 @@ internal static class JobMutants
     {
         (Mutant.TrimCutsOneTooMany, TrimLog trim) =>
             trim with { Cuts = [.. trim.Cuts.Select(cut => cut with { BaseOffset = cut.BaseOffset + 1 })] },
+        (Mutant.DeadlineCountsDouble, EnforceDeadline tick) => tick with { WaitedMs = tick.WaitedMs * 2 },
         (Mutant.DelayedJobWokenEarly, MaintainQueue { CalendarUs: > 0 } wake) => wake with { CalendarUs = wake.CalendarUs + 2_000_000 },
         (Mutant.DelayedRemovedUndelivered, TrimPartitions { Beginnings: [var first] })
             when first.Topic == broker.FindTopic(PlannedDelivery.WaitingTopic)?.Number =>

@@ -1,4 +1,6 @@
+using Wiber.Client.Messages;
 using Wiber.Node.Background;
+using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
 namespace Wiber.Simulation.Cluster;
@@ -37,12 +39,27 @@ internal sealed class SimulatedLane(World world, SimulatedNode node, JobLane lan
         });
     }
 
+    /// <summary>The leader stores the letters of jobs that miss their deadline without a client.</summary>
+    private void NoteLetters(ProposalBatch batch)
+    {
+        foreach (Proposal proposal in batch.Proposals.Where(each => each.Kind == EntryKind.Messages))
+        {
+            ReadOnlySpan<byte> body = proposal.Record.Span.Slice(LogRecordHeader.Bytes, proposal.BodyBytes);
+            if (MessageBatchReader.TryOpen(body, out MessageBatchReader messages, out _) && messages.MoveNext()
+                && messages.Current.Id.StartsWith("dead:"u8))
+            {
+                world.Oracle.SentOnBehalf(body);
+            }
+        }
+    }
+
     private void Step()
     {
         if (lane.Step(world.Events.NowUs / 1000) is { } batch)
         {
             JobMutants.Change(world.Mutant, batch, node.Broker);
             node.CheckProposals(batch);
+            NoteLetters(batch);
             batch.Submit(Propose, () => After(0, Step));
             return;
         }

@@ -209,6 +209,12 @@ public enum Mutant
     /// <summary>A queue's limit is stored one higher than requested.</summary>
     LimitOneTooHigh,
 
+    /// <summary>A queue's rate limit is stored twice as high as requested.</summary>
+    RateLimitDoubled,
+
+    /// <summary>The leader counts twice the time toward a deadline to start.</summary>
+    DeadlineCountsDouble,
+
     /// <summary>A scan does not report the messages that were removed, so their jobs are not counted.</summary>
     ScanOmitsGaps,
 

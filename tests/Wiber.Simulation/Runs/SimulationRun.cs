@@ -337,6 +337,8 @@ public sealed partial class SimulationRun
         _world.Tally.Add("messages removed around jobs", _model.Finished.RemovedCount);
         _world.Tally.Add("dead jobs retried in place", _model.Queue.RevivedCount);
         _world.Tally.Add("waits for a run that ended", _model.Queue.ReleasedCount);
+        _world.Tally.Add("starts under a rate limit", _model.Queue.LimitedStartCount);
+        _world.Tally.Add("jobs that missed their deadline", _model.Queue.OverdueCount);
         _world.Tally.Add("scheduled runs", _model.Schedule.Runs);
         _world.Tally.Add("topics", _model.Topics.All.Count);
         DrillLosses(members!);

@@ -21,6 +21,7 @@ public sealed class CommandInfoTests
         [35, 36, 37, 73],
         [28, 38],
         [39, 45, 46, 47, 48, 49],
+        [50],
     ];
 
     [Fact]
@@ -62,7 +63,7 @@ public sealed class CommandInfoTests
     [Fact]
     public void Only_background_jobs_propose_the_internal_commands() => Assert.Equal(
         [
-            "ExpireGroup", "ExpireProducers", "IndexKeys", "MaintainQueue", "MaintainRuns", "RaiseVersion",
+            "EnforceDeadline", "ExpireGroup", "ExpireProducers", "IndexKeys", "MaintainQueue", "MaintainRuns", "RaiseVersion",
             "ReportSilence", "RestoreDeadJobs", "SkipOccurrence", "TrimLog",
         ],
         SampleCommands.All.Where(each => each.Info.Right == ClientAction.None).Select(each => each.GetType().Name).Order());

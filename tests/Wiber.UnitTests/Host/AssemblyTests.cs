@@ -12,6 +12,6 @@ public sealed class AssemblyTests(SingleNode node) : IClassFixture<SingleNode>
         + "failing_workers finished_retention forgotten_dead_jobs gap_risks group_expiry health_log key_index log_retention log_trim "
         + "marker memory_trim producer_expiry progress_expiry queue_upkeep reclaim recovery scrub segment_check "
         + "segment_removal session_expiry skip_watch "
-        + "snapshot_expiry space_release state_digest state_shrink time_gaps topic_retention transaction_timeouts usage",
+        + "snapshot_expiry space_release start_deadlines state_digest state_shrink time_gaps topic_retention transaction_timeouts usage",
         string.Join(' ', node.Get<JobRunner>().LastSuccess.Keys.Order(StringComparer.Ordinal)));
 }

@@ -189,6 +189,8 @@ public sealed class SimulationTests
     [InlineData(Mutant.CancelOmitsJob, 3, "after its cancellation")]
     [InlineData(Mutant.PostponeDropsDelay, 3, "although it is postponed")]
     [InlineData(Mutant.LimitOneTooHigh, 12, "exceeds the limit of")]
+    [InlineData(Mutant.RateLimitDoubled, 12, "exceeds the rate limit")]
+    [InlineData(Mutant.DeadlineCountsDouble, 12, "before its deadline")]
     [InlineData(Mutant.ScanOmitsGaps, 3, "counts do not add up")]
     [InlineData(Mutant.ReplayDropsEarlierJobs, 3, "is lost")]
     [InlineData(Mutant.DelayedJobWokenEarly, 3, "woken early")]

@@ -36,7 +36,10 @@ internal sealed class ModelJob(JobId id, string? key, int order)
     public int Attempts { get; private set; }
 
     /// <summary>Whether its last failure was permanent or used its last attempt.</summary>
-    public bool HasFailedForGood { get; private set; }
+    public bool HasFailedForGood { get; set; }
+
+    /// <summary>Since when it has had neither a holder nor a delay, at the latest; or null.</summary>
+    public long? WaitingSinceUs { get; set; }
 
     public bool IsAlone { get; set; }
 
@@ -97,6 +100,7 @@ internal sealed class ModelJob(JobId id, string? key, int order)
     {
         Release(isAttempt: false);
         (End, Turn, Attempts, HasFailedForGood, IsCancelled, DueUs, Letter) = (null, null, 0, false, false, 0, null);
+        WaitingSinceUs = null;
     }
 }
 

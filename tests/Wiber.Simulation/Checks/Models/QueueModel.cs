@@ -39,6 +39,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
     private readonly QueueBalance _balance = new(topics);
     private IReadOnlyDictionary<TopicPartition, CommittedOffset> _offsets = new Dictionary<TopicPartition, CommittedOffset>();
     private ExchangeJobs? _exchange;
+    private JobScan? _scan;
     private StoredPolicy? _policy;
     private long _nowUs;
     private long _lastTurn;
@@ -92,6 +93,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
             ExchangeJobs exchange => FindRefusal(exchange.Member, exchange.JoinedAt) ?? Exchange(index, exchange),
             SteerJobs steer => _exists ? Steer(index, steer) : GroupStatus.UnknownGroup,
             MaintainQueue maintain => _exists ? Maintain(maintain) : GroupStatus.UnknownGroup,
+            EnforceDeadline enforce => _exists ? Enforce(index, enforce) : GroupStatus.UnknownGroup,
             ResetOffsets reset => Reset(index, reset),
             DeclareQueue declare => Declare(declare.Policy),
             LimitQueue limit => _exists || limit.MaxRunning > 0 ? Limit(limit.MaxRunning) : GroupStatus.UnknownGroup,
@@ -114,7 +116,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
         Check.That(Groups.Jobs.FindPolicy(Name) == _policy, $"the queue does not have its declared policy after entry {index}");
         _jobs.RemoveAll(job => topics.Find(job.Id.Partition.Topic) is null);
         _jobs.FindAll(job => job is { IsCancelled: true, Holder: null }).ForEach(job => Finish(index, job, JobEnd.Cancelled));
-        if (_exchange?.Scan is { } scan && scan.Ranges.Any(range => HasAdvanced(new TopicPartition(scan.Topic, range.Partition))))
+        if (_scan is { } scan && scan.Ranges.Any(range => HasAdvanced(new TopicPartition(scan.Topic, range.Partition))))
         {
             FollowCopies(index, scan.SentBack);
             CountOtherGroupsCopies(scan);
@@ -136,7 +138,8 @@ internal sealed partial class QueueModel(ModelTopics topics)
             _heldAfter[index] = [.. _jobs.Where(job => job.Holder == exchange.Member).Select(job => (job.Id, job.Lease))];
         }
 
-        _exchange = null;
+        NoteWaiting();
+        (_exchange, _scan) = (null, null);
         _justFinished.Clear();
 
         bool HasAdvanced(TopicPartition partition) =>
@@ -251,6 +254,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
                 state.Holder == _exchange?.Member && state.Lease == index && !_isPaused,
                 $"entry {index} must not lease {job.Id} to {state.Holder}");
             CheckAwaited(index, job);
+            CheckRate(index);
             Check.That(_nowUs >= job.DueUs, $"entry {index} leases {job.Id} although it is postponed");
             Check.That(
                 _limit == 0 || _jobs.Count(other => other.Holder is not null) < _limit, $"entry {index} exceeds the limit of {_limit} jobs");
@@ -274,6 +278,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
 
     private GroupStatus Declare(StoredPolicy policy)
     {
+        _startsUs.Clear();
         _policy = topics.Find(policy.Topic) is null ? null : policy;
         return _policy is null ? GroupStatus.UnknownPartition : GroupStatus.Steered;
     }
@@ -317,7 +322,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
 
     private GroupStatus Exchange(LogIndex index, ExchangeJobs command)
     {
-        _exchange = command;
+        (_exchange, _scan) = (command, command.Scan);
         Dictionary<JobId, ModelJob> held =
             _jobs.Where(job => job.Holder == command.Member && job.Lease <= command.After).ToDictionary(job => job.Id);
         foreach (JobResult result in command.Results.Where(result => held.ContainsKey(result.First)))
@@ -346,6 +351,18 @@ internal sealed partial class QueueModel(ModelTopics topics)
         return GroupStatus.Exchanged;
     }
 
+    private void Bury(LogIndex index, ModelJob job, JobId? letter)
+    {
+        Finish(index, job, JobEnd.Dead);
+        job.Letter = letter;
+        _dead.Add(job);
+        Letters.Enqueue(job.Id);
+        if (_policy is not null && job.Record is { } record)
+        {
+            _byKeptRecord[record] = job;
+        }
+    }
+
     private void End(LogIndex index, ModelJob job, JobResult result, string member)
     {
         Check.That(_withResult.Contains(job.Id) || IsRemoved(job.Id), $"{job.Id} is finished, but has no result");
@@ -359,15 +376,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
                 Check.That(
                     job.HasFailedForGood || job.Attempts >= _attemptsMax[member],
                     $"{job.Id} is dead-lettered after {job.Attempts} attempts");
-                Finish(index, job, JobEnd.Dead);
-                job.Letter = result.Letter;
-                _dead.Add(job);
-                Letters.Enqueue(job.Id);
-                if (_policy is not null && job.Record is { } record)
-                {
-                    _byKeptRecord[record] = job;
-                }
-
+                Bury(index, job, result.Letter);
                 break;
             default:
                 Finish(index, job, JobEnd.Expired);

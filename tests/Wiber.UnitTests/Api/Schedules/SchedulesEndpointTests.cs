@@ -44,6 +44,29 @@ public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<Tw
     }
 
     [Fact]
+    public async Task An_interval_runs_and_keeps_its_start_when_it_is_declared_again()
+    {
+        Schedule created = await _admin.CreateScheduleAsync("often", "@every 1s", "often", "a");
+        await TestCluster.WaitUntilAsync(async () => (await _admin.GetTopicAsync("often")).MessageCount > 1, "two runs");
+
+        Schedule again = await _admin.CreateScheduleAsync("often", "@every 1s", "often", "a");
+
+        await _admin.RemoveScheduleAsync("often");
+        Assert.StartsWith("@every 1s from 2", created.Cron, StringComparison.Ordinal);
+        Assert.Equal(created.Cron, again.Cron);
+    }
+
+    [Fact]
+    public async Task A_schedule_that_would_skip_its_missed_runs_warns()
+    {
+        Schedule schedule = await _admin.CreateScheduleAsync(
+            "all", Rarely, "all", "a", new() { Missed = MissedRuns.All, SkipIfUnfinished = true });
+
+        await _admin.RemoveScheduleAsync("all");
+        Assert.Contains("skips the missed ones", schedule.Warning, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Requests_can_be_repeated()
     {
         Schedule created = await _admin.CreateScheduleAsync("twice", Rarely, "twice", "a");

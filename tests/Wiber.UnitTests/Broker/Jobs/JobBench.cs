@@ -35,6 +35,11 @@ internal sealed class JobBench : IDisposable
 
     public void Join() => Node.Apply(new JoinGroup(ModelWorld.Queue, Worker, "", 10_000, [ModelWorld.Topic]) { IsQueue = true });
 
+    public void Alter(Func<StoredPolicy, StoredPolicy> change) =>
+        Node.Apply(new DeclareQueue(ModelWorld.Queue, change(Node.Broker.Jobs.FindPolicy(ModelWorld.Queue)!)));
+
+    public void Wait(long ms) => Node.Log.TimestampUs += ms * 1_000;
+
     public void Start(string name, int? delayMs = null, string? parent = null, bool waits = false, string? key = null)
     {
         RunLink? link = parent is null ? null : new($"{ModelWorld.Queue}/{parent}", 0, _jobs[parent].Offset, waits);

@@ -37,6 +37,38 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
     }
 
     [Fact]
+    public async Task A_queue_and_its_waiting_jobs_show_that_the_rate_limit_holds_them()
+    {
+        await RejectAsync("such as 5/s", _admin.CreateQueueAsync("paced", new() { RateLimit = "often" }));
+        await _admin.CreateQueueAsync("paced", new() { RateLimit = "1/60m" });
+        await _admin.StartJobsAsync("paced", ["a", "b", "c"]);
+        GroupAssignment joined = await _admin.JoinGroupAsync("paced", "m", new GroupJoin { Topics = ["paced"], Queue = true });
+
+        LeaseResponse lease =
+            await _admin.LeaseAsync("paced", "m", new() { JoinedAt = joined.JoinedAt, After = 0, Max = 3 }, TimeSpan.FromSeconds(60));
+
+        QueueJobs jobs = (await _admin.GetGroupAsync("paced")).Jobs!;
+        IReadOnlyList<QueueJob> listed = (await _admin.GetJobsAsync("paced")).Jobs;
+        Assert.Equal((1, true, "1/h"), (lease.Messages.Count, lease.Limited, jobs.Policy!.RateLimit));
+        Assert.Equal(2, (jobs.RateLimitedUntil - listed[0].Since)!.Value.TotalHours, precision: 2);
+        Assert.Equal([false, true, true], listed.Select(job => job.RateLimitedUntil is not null));
+        Assert.Null((await _admin.AlterQueueAsync("paced", new() { RateLimit = "0" })).Policy.RateLimit);
+    }
+
+    [Fact]
+    public async Task A_queue_without_workers_ends_a_job_at_its_deadline()
+    {
+        await RejectAsync("such as 2h", _admin.CreateQueueAsync("absent", new() { StartWithinMs = 5 }));
+        await _admin.CreateQueueAsync("absent", new() { StartWithin = TimeSpan.FromSeconds(1) });
+
+        await _admin.StartJobAsync("absent", "job");
+
+        await TestCluster.WaitUntilAsync(async () => (await _admin.GetGroupAsync("absent")).Jobs!.Dead == 1, "the deadline");
+        Message letter = Assert.Single((await _admin.FetchAsync("absent.dead", FetchStart.Earliest)).Messages);
+        Assert.StartsWith("missed its deadline", letter.Headers![DeadLetterHeaders.Reason], StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_unknown_name_suggests_the_nearest_one_and_creates_nothing()
     {
         await _admin.CreateQueueAsync("reports");

@@ -32,6 +32,9 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
     /// <summary>Whether it is a follow-up that has no counts, or whose run has run a job again since it got them.</summary>
     public bool MustWait { get; set; }
 
+    /// <summary>The time that a leader has seen it wait for a worker or its key since its state last changed.</summary>
+    public long WaitedMs { get; set; }
+
     public int LeaseCount { get; set; }
 
     /// <summary>The time in its message. A scan before that time delays the job, unless it was retried by hand or is a copy.</summary>

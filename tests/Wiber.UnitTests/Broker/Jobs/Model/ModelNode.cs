@@ -153,7 +153,7 @@ internal sealed class ModelNode : IClockSource, IDisposable
         _folder?.Delete(recursive: true);
     }
 
-    private ApplyOutcome Apply(LogEntry entry)
+    public ApplyOutcome Apply(LogEntry entry)
     {
         _budget.Check(entry);
         _witness.Apply(entry);

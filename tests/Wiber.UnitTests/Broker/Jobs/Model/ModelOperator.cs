@@ -23,6 +23,7 @@ internal sealed class ModelOperator(ModelWorld world)
         }
 
         (Model.Policy, Model.WasUndeclared) = (Model.Policy with { IsDeclared = isDeclared }, !isDeclared);
+        Model.LastStartUs = 0;
         ChangePolicy();
         world.Workers[0].Join();
     }
@@ -32,6 +33,10 @@ internal sealed class ModelOperator(ModelWorld world)
         world.Note("upgrade");
         world.Node.Apply(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero));
         Model.Upgrade();
+        if (Model.Policy.IsDeclared)
+        {
+            ChangePolicy();
+        }
     }
 
     public void ChangePolicy()
@@ -43,15 +48,22 @@ internal sealed class ModelOperator(ModelWorld world)
             BackoffMs = world.Pick([0, 1_000, 10_000]),
             RetentionMs = world.Pick([10_000, 60_000, 600_000]),
         };
+        if (policy.IsDeclared && Model.HasRows)
+        {
+            policy = Model.Policy = policy with { StartsEveryMs = world.Pick([0, 0, 400]), StartWithinMs = world.Pick([0, 2_000, 5_000]) };
+        }
+
         world.Note($"{policy}");
         Alter(ModelWorld.Topic, config => config with { RetentionMs = policy.RetentionMs, DeletesFinished = policy.IsDeclared });
         Alter(ModelWorld.OutputTopic, config => config with { RetentionMs = policy.RetentionMs });
         Alter(ModelWorld.DeadTopic, config => config with { RetentionMs = policy.IsDeclared ? 0 : policy.RetentionMs });
-        if (policy.IsDeclared)
-        {
-            var stored = new StoredPolicy(ModelWorld.Topic, policy.Attempts, policy.Backoff, TimeLimitMs: 0, KeepsOutput: true);
-            world.Apply(new DeclareQueue(ModelWorld.Queue, stored), GroupStatus.Steered);
-        }
+        Declare();
+    }
+
+    public void RemoveRateLimit()
+    {
+        Model.Policy = Model.Policy with { StartsEveryMs = 0 };
+        Declare();
     }
 
     public void Pause()
@@ -186,6 +198,19 @@ internal sealed class ModelOperator(ModelWorld world)
                     Model.Rewind(job);
                 }
             }
+        }
+    }
+
+    private void Declare()
+    {
+        if (Model.Policy is { IsDeclared: true } policy)
+        {
+            var stored = new StoredPolicy(ModelWorld.Topic, policy.Attempts, policy.Backoff, TimeLimitMs: 0, KeepsOutput: true)
+            {
+                Rate = policy.StartsEveryMs > 0 ? new(1, policy.StartsEveryMs) : default,
+                StartWithinMs = policy.StartWithinMs,
+            };
+            world.Apply(new DeclareQueue(ModelWorld.Queue, stored), GroupStatus.Steered);
         }
     }
 

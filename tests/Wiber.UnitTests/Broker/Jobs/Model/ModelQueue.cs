@@ -29,6 +29,9 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
 
     public int MaxRunning { get; set; }
 
+    /// <summary>When the last job was leased under a rate limit.</summary>
+    public long LastStartUs { get; set; }
+
     public (long Done, long Cancelled, long Expired) Totals { get; private set; }
 
     /// <summary>The jobs in the order of their positions, without those that continue as copies.</summary>
@@ -120,12 +123,23 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
         Assert.False(job.First.MustWait, $"{job} was leased with outdated counts of its run");
         Assert.True(FindBlocker(job) is null, $"{job} was leased before {FindBlocker(job)}, which has its key");
         (job.State, job.Worker, job.LeaseCount) = (JobStatus.Running, worker, job.LeaseCount + 1);
+        LastStartUs = Policy.StartsEveryMs > 0 ? NowUs : LastStartUs;
         job.AwaitsLetter = (job.HasFailedForGood || job.Attempts >= Policy.Attempts) && !job.MustRun;
     }
 
     /// <summary>A job that a worker without other jobs must get, or null.</summary>
-    public ModelJob? FindRunnable() =>
-        HasFreeSlot() ? Current.FirstOrDefault(job => IsDue(job, job.Due.LatestUs) && FindBlocker(job) is null) : null;
+    public ModelJob? FindRunnable() => HasFreeSlot() ? Current.FirstOrDefault(CanRun) : null;
+
+    public bool CanRun(ModelJob job) => IsDue(job, job.Due.LatestUs) && FindBlocker(job) is null;
+
+    /// <summary>Counts the coming time toward the deadlines of the jobs that are due.</summary>
+    public void CountWait(long ms)
+    {
+        foreach (ModelJob job in Current.Where(job => !IsPaused && IsDue(job, job.Due.EarliestUs)))
+        {
+            job.WaitedMs += ms;
+        }
+    }
 
     /// <summary>A cancellation comes too late for a job that succeeds.</summary>
     public void Acknowledge(ModelJob job)
@@ -184,7 +198,8 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
 
     private static bool IsInLine(ModelJob job) => job is { IsUnfinished: true, IsDelayed: false };
 
-    private bool HasFreeSlot() => !IsPaused && (MaxRunning == 0 || RunningCount < MaxRunning);
+    private bool HasFreeSlot() => !IsPaused && (MaxRunning == 0 || RunningCount < MaxRunning)
+        && NowUs - LastStartUs >= Policy.StartsEveryMs * 1_000;
 
     private bool IsDue(ModelJob job, long dueUs) =>
         job.State == JobStatus.Waiting || (job is { State: JobStatus.Retrying or JobStatus.Postponed, IsDelayed: false } && dueUs <= NowUs);
@@ -244,8 +259,8 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
     }
 
     private void Set(ModelJob job, JobStatus state) =>
-        (job.State, job.Worker, job.IsStarted, job.AwaitsLetter, job.IsDelayed, job.IsHeld, job.KeepsRecord) =
-            (state, null, false, false, false, false, KeepsRecord(state) || (job.KeepsRecord && state == JobStatus.Waiting));
+        (job.State, job.Worker, job.IsStarted, job.AwaitsLetter, job.IsDelayed, job.IsHeld, job.WaitedMs, job.KeepsRecord) =
+            (state, null, false, false, false, false, 0, KeepsRecord(state) || (job.KeepsRecord && state == JobStatus.Waiting));
 
     private void Count(JobStatus state, int change) => Totals = state switch
     {
@@ -260,6 +275,10 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
 internal sealed record ModelPolicy(bool IsDeclared = false, int Attempts = 1, int BackoffMs = 0, long RetentionMs = 0)
 {
     public const int BackoffMsMax = 20_000;
+
+    public int StartsEveryMs { get; init; }
+
+    public int StartWithinMs { get; init; }
 
     public RetryBackoff Backoff => new(BackoffMs, BackoffMsMax);
 }

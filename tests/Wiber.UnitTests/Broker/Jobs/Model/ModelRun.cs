@@ -65,6 +65,7 @@ internal sealed class ModelRun(ModelWorld world)
         (1, _operator.RecreateQueue),
         (1, _operator.RecreateTopic),
         (10, _retention.Run),
+        (6, new ModelDeadlines(world, _families).Watch),
         (10, () => _retention.EndDelays(_families)),
         (12, () => Wait(world.Pick([500, 3_000, 30_000]))),
         (25, world.Node.AdvanceCheckpoint),
@@ -131,6 +132,7 @@ internal sealed class ModelRun(ModelWorld world)
             _operator.Pause();
         }
 
+        _operator.RemoveRateLimit();
         Wait(TimeSpan.MillisecondsPerHour);
         ModelWorker last = world.Workers[0];
         do

@@ -167,7 +167,7 @@ internal sealed class ModelWorker(string name, ModelWorld world)
     /// <summary>
     /// A lease holds the follow-ups that it would have taken if their counts are outdated or may lag. Which those are is its choice.
     /// </summary>
-    private bool FollowHolds(bool countsMayLag)
+    public bool FollowHolds(bool countsMayLag)
     {
         ModelJob[] held =
         [

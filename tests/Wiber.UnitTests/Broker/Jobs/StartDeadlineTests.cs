@@ -1,0 +1,174 @@
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
+using Wiber.UnitTests.Broker.Jobs.Model;
+
+namespace Wiber.UnitTests.Broker.Jobs;
+
+public sealed class StartDeadlineTests : IDisposable
+{
+    private const int DeadlineSeconds = 10;
+
+    private readonly JobBench _bench = new();
+    private ModelLeader _leader;
+
+    public StartDeadlineTests()
+    {
+        _bench.Node.Apply(new CreateTopic(ModelWorld.DeadTopic, TopicDefaults.Of(ModelWorld.DeadTopic, partitions: 1)));
+        _bench.Alter(policy => policy with { StartWithinMs = DeadlineSeconds * 1_000 });
+        _leader = new ModelLeader(_bench.Node);
+    }
+
+    private long LetterCount => _bench.Node.Broker.FindTopic(ModelWorld.DeadTopic)!.Partitions[0].MessageCount;
+
+    public void Dispose() => _bench.Dispose();
+
+    /// <summary>HangfireIO/Hangfire #1830 and #1387: a follow-up missed its wake-up, or waited behind a failed child.</summary>
+    [Fact]
+    public void A_job_that_misses_the_deadline_is_dead_and_its_follow_up_gets_a_whole_deadline()
+    {
+        _bench.Start("split");
+        _bench.LeaseAll();
+        _bench.Start("server", parent: "split");
+        _bench.Start("summary", parent: "split", waits: true);
+        _bench.Acknowledge("split");
+
+        AssertDiesAfter(DeadlineSeconds, "server");
+
+        Assert.Equal("missed its deadline: no worker started the job within 10s", _bench.Find("server").State!.Value.Details.LastError);
+        Assert.Equal(1, LetterCount);
+        _bench.Maintain();
+        Watch(DeadlineSeconds - 1);
+        Assert.Equal("summary", _bench.LeaseAll());
+        Assert.Equal(1, _bench.FindAwaited("summary")!.Value.Dead);
+    }
+
+    [Fact]
+    public void A_retry_by_hand_and_a_replay_have_a_new_deadline()
+    {
+        _bench.Start("job");
+        AssertDiesAfter(DeadlineSeconds, "job");
+        _bench.Retry("job");
+        AssertDiesAfter(DeadlineSeconds, "job");
+        _bench.Reset(0);
+        AssertDiesAfter(DeadlineSeconds, "job");
+        Assert.Equal(1, LetterCount);
+    }
+
+    [Theory]
+    [InlineData("failover")]
+    [InlineData("suspension")]
+    [InlineData("clock step")]
+    [InlineData("pause")]
+    public void The_deadline_continues_after_time_that_does_not_count(string gap)
+    {
+        _bench.Start("job");
+        Watch(6);
+        switch (gap)
+        {
+            case "failover":
+                _bench.Wait(TimeSpan.MillisecondsPerDay);
+                _bench.Restore();
+                _leader = new ModelLeader(_bench.Node);
+                break;
+            case "suspension":
+                _leader.Run(afterMs: TimeSpan.MillisecondsPerDay);
+                break;
+            case "clock step":
+                _bench.Wait(TimeSpan.MillisecondsPerDay);
+                break;
+            default:
+                _bench.Node.Apply(new PauseGroup(ModelWorld.Queue, true));
+                Watch(30);
+                _bench.Node.Apply(new PauseGroup(ModelWorld.Queue, false));
+                break;
+        }
+
+        AssertDiesAfter(DeadlineSeconds - 6, "job");
+    }
+
+    [Fact]
+    public void A_delay_does_not_count_even_past_the_scan_offset()
+    {
+        _bench.Start("first");
+        _bench.Start("delayed", delayMs: 5_000);
+        Watch(5);
+        _bench.Maintain();
+
+        AssertDiesAfter(DeadlineSeconds, "delayed");
+    }
+
+    [Fact]
+    public void The_jobs_of_one_key_miss_the_deadline_together()
+    {
+        Array.ForEach(["a", "b", "c"], name => _bench.Start(name, key: "k"));
+
+        AssertDiesAfter(DeadlineSeconds, "c");
+    }
+
+    [Fact]
+    public void A_job_whose_worker_is_gone_after_an_attempt_is_dead_too()
+    {
+        _bench.Start("job");
+        _bench.LeaseAll();
+        Watch(30);
+        _bench.Fail("job");
+
+        AssertDiesAfter(DeadlineSeconds, "job");
+        Assert.EndsWith("\nfailed", _bench.Find("job").State!.Value.Details.LastError, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_wait_for_the_rate_limit_does_not_count()
+    {
+        _bench.Alter(policy => policy with { Rate = new(1, 60_000) });
+        Array.ForEach(["a", "b"], name => _bench.Start(name));
+        _bench.LeaseAll();
+
+        Watch(60);
+
+        Assert.Equal("b", _bench.LeaseAll());
+    }
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(4)]
+    public void A_leader_that_fails_halfway_leaves_one_letter(int batches)
+    {
+        _bench.Start("job");
+        Watch(DeadlineSeconds - 1);
+        _leader.Run(afterMs: 1_000, batches);
+        Assert.Equal((JobStatus.Waiting, true), (_bench.Find("job").Status, _bench.Find("job").State!.Value.HasFailedForGood));
+
+        new ModelLeader(_bench.Node).Run(afterMs: 0);
+
+        Assert.Equal((JobStatus.Dead, 1), (_bench.Find("job").Status, LetterCount));
+    }
+
+    [Fact]
+    public void An_idle_queue_writes_nothing()
+    {
+        _bench.Start("later", delayMs: 3_600_000);
+        int entries = _bench.Node.Log.Count;
+
+        Watch(30);
+
+        Assert.Equal(entries, _bench.Node.Log.Count);
+    }
+
+    private void Watch(int seconds)
+    {
+        for (int i = 0; i <= seconds; i++)
+        {
+            _leader.Run(afterMs: i == 0 ? 0 : 1_000);
+        }
+    }
+
+    /// <summary>A job's time starts at the next tick, which can be a round later.</summary>
+    private void AssertDiesAfter(int seconds, string name)
+    {
+        Watch(seconds - 1);
+        Assert.InRange(_bench.Find(name).Status, JobStatus.Waiting, JobStatus.Done - 1);
+        Watch(2);
+        Assert.Equal(JobStatus.Dead, _bench.Find(name).Status);
+    }
+}
