@@ -1,5 +1,4 @@
 using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;

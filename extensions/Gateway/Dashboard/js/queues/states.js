@@ -1,7 +1,7 @@
 // The names and colors of the states of jobs and runs.
 
 import { addressOf } from '../core/address.js';
-import { count, duration, moment } from '../core/format.js';
+import { count, duration, relative } from '../core/format.js';
 
 /**
  * @typedef {{ id: string, state: string, unfinished: number, done: number, dead: number, cancelled: number, startedAt: string,
@@ -52,15 +52,15 @@ export const jobColumns = mainStates.map(state => ({
 /**
  * @param {string} state
  * @param {QueueLimits} limits
- * @returns {string[]} the limits that apply to the jobs in a state
+ * @returns {string} the limits that apply to the jobs in a state
  */
 const limitsOf = (state, { maxRunning, rateLimitedUntil, policy }) => [
   state === 'running' && maxRunning ? `limit ${count(maxRunning)}` : '',
   state === 'waiting' && policy?.rateLimit
-    ? `rate limit ${policy.rateLimit}${rateLimitedUntil ? ` holds them until ${moment(rateLimitedUntil)}` : ''}`
+    ? `limit ${policy.rateLimit}${rateLimitedUntil ? `, through ${relative(rateLimitedUntil)}` : ''}`
     : '',
-  state === 'waiting' && policy?.startWithinMs ? `must start within ${duration(policy.startWithinMs)}` : '',
-].filter(Boolean);
+  state === 'waiting' && policy?.startWithinMs ? `deadline ${duration(policy.startWithinMs)}` : '',
+].filter(Boolean).join('; ');
 
 /**
  * @param {{ group: string, counts: Record<string, number>, jobs: QueueLimits }} queue
@@ -69,7 +69,7 @@ const limitsOf = (state, { maxRunning, rateLimitedUntil, policy }) => [
  */
 export function jobTiles({ group, counts, jobs }, shown) {
   return [...mainStates, 'cancelled', 'expired'].map(state => ({
-    label: titleOf(state) + limitsOf(state, jobs).map(limit => ` (${limit})`).join(''),
+    label: titleOf(state) + (limitsOf(state, jobs) && ` (${limitsOf(state, jobs)})`),
     value: count(counts[state]),
     tone: countTone(state, counts[state]),
     href: addressOf('queues', [group], { state: state === shown ? '' : state }),
