@@ -64,12 +64,6 @@ internal enum JobMark
     /// <summary>For each of those partitions, the letters of which it is not known whether their jobs are dead.</summary>
     UnclearLetters = 104,
 
-    /// <summary>The latest hour since 1970 in which a job was done or died. The counts of earlier hours are entries under this number.</summary>
-    Hour = 110,
-
-    DoneInHour = 111,
-    DeadInHour = 112,
-
     /// <summary>See <see cref="StartPace"/>.</summary>
     LastStart = 105,
 
@@ -78,4 +72,10 @@ internal enum JobMark
 
     /// <summary>For each tick, the index of its entry.</summary>
     TickIndex = 107,
+
+    /// <summary>The latest hour since 1970 in which a job was done or died. The counts of earlier hours are entries under this number.</summary>
+    Hour = 110,
+
+    DoneInHour = 111,
+    DeadInHour = 112,
 }
