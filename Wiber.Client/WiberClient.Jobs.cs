@@ -205,7 +205,7 @@ public sealed partial class WiberClient
     {
         if (filter.Run is { } run)
         {
-            filter = filter with { Run = await RunLookup.ResolveAsync(this, run, cancellationToken).ConfigureAwait(false) };
+            filter = filter with { Run = await RunLookup.ResolveForViewAsync(this, run, cancellationToken).ConfigureAwait(false) };
         }
 
         JobPage page = await FindJobsAsync(queue, filter, after, limit, cancellationToken).ConfigureAwait(false);

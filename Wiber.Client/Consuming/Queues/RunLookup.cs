@@ -15,7 +15,14 @@ internal static class RunLookup
     /// <exception cref="WiberApiException">
     /// A handle or a shortened name selects no run, a name matches several, or a request failed.
     /// </exception>
-    public static async Task<string> ResolveAsync(WiberClient client, string name, CancellationToken cancellationToken)
+    public static Task<string> ResolveAsync(WiberClient client, string name, CancellationToken cancellationToken) =>
+        ResolveAsync(client, name, isForView: false, cancellationToken);
+
+    /// <summary>Resolves a name for each refresh of a view, which prefers a schedule's run to a search of all jobs.</summary>
+    public static Task<string> ResolveForViewAsync(WiberClient client, string name, CancellationToken cancellationToken) =>
+        ResolveAsync(client, name, isForView: true, cancellationToken);
+
+    private static async Task<string> ResolveAsync(WiberClient client, string name, bool isForView, CancellationToken cancellationToken)
     {
         bool isShortened = name.Contains(JobNames.Ellipsis, StringComparison.Ordinal);
         bool isOwnForm = !isShortened;
@@ -29,18 +36,24 @@ internal static class RunLookup
             IReadOnlyList<Schedule> schedules = await client.GetSchedulesAsync(cancellationToken).ConfigureAwait(false);
             if (isShortened)
             {
-                return await FindShortenedAsync(client, name, schedules, cancellationToken).ConfigureAwait(false);
+                return await FindShortenedAsync(client, name, schedules, isForView, cancellationToken).ConfigureAwait(false);
             }
 
-            if (schedules.Any(schedule => schedule.Name == name.Split('@', 2)[0]) && ParentJob.Split(name) is null)
+            isOwnForm = JobNames.ParseHandle(name) is null;
+            bool isScheduled = isOwnForm && !name.Contains('/', StringComparison.Ordinal);
+            if (isScheduled && schedules.Any(schedule => schedule.Name == name.Split('@', 2)[0]))
             {
                 return name;
             }
 
-            isOwnForm = JobNames.ParseHandle(name) is null;
-            QueueJob? job = await JobLookup.FindInAnyQueueAsync(client, name, cancellationToken).ConfigureAwait(false);
-            return job?.Run?.Id ?? throw JobLookup.Unknown(
-                $"run \"{name}\" does not exist{(job is null ? "" : $": job {JobNames.Of(job)} has started no jobs")}");
+            // A parent is a run before its first child. SCHEDULE@TIME stays valid after its schedule was removed.
+            return await JobLookup.FindInAnyQueueAsync(client, name, cancellationToken).ConfigureAwait(false) switch
+            {
+                { Run.Id: { } run } => run,
+                { Id: not null } job when !(isScheduled && name.Contains('@', StringComparison.Ordinal)) =>
+                    ParentJob.NameOf(job.Queue, job.Id),
+                _ => throw JobLookup.Unknown($"run \"{name}\" does not exist"),
+            };
         }
         catch (WiberApiException error) when (isOwnForm && !error.IsTransient)
         {
@@ -53,26 +66,27 @@ internal static class RunLookup
     {
         try
         {
-            return await new RunJobs(client, new JobFilter { Run = name }).FindMissingAsync(cancellationToken).ConfigureAwait(false) is null;
+            await client.GetRunAsync(name, null, null, limit: 1, cancellationToken).ConfigureAwait(false);
+            return true;
         }
-        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownSchedule)
+        catch (WiberApiException error) when (error.Code is WiberErrorCodes.UnknownSchedule or WiberErrorCodes.UnknownJob)
         {
             return false;
         }
     }
 
     private static async Task<string> FindShortenedAsync(
-        WiberClient client, string name, IReadOnlyList<Schedule> schedules, CancellationToken cancellationToken)
+        WiberClient client, string name, IReadOnlyList<Schedule> schedules, bool isForView, CancellationToken cancellationToken)
     {
-        // A name with its whole time needs no search of the jobs, of which there may be too many.
-        if (name.Split(JobNames.Ellipsis)[^1].Split('@') is [_, var time] && !time.Contains('/', StringComparison.Ordinal)
-            && schedules.Select(each => $"{each.Name}@{time}").Where(id => JobNames.Matches(name, id)).ToArray() is [var only])
-        {
-            return only;
-        }
+        string? time = name.Split(JobNames.Ellipsis)[^1].Split('@') is [_, var last] ? last : null;
+        IEnumerable<string> scheduled = time is null || time.Contains('/', StringComparison.Ordinal)
+            ? schedules.SelectMany(each => each.RecentRuns).Select(run => run.Id)
+            : schedules.Select(each => $"{each.Name}@{time}");
+        HashSet<string> runs = [.. scheduled.Where(id => JobNames.Matches(name, id))];
 
-        HashSet<string> runs = [.. schedules.SelectMany(each => each.RecentRuns).Select(run => run.Id).Where(id => JobNames.Matches(name, id))];
-        foreach (string queue in runs.Count > 1 ? [] : await JobLookup.ListQueuesAsync(client, cancellationToken).ConfigureAwait(false))
+        // The name can also fit the run of a removed schedule, or one that was started by hand. A command must not miss those.
+        bool isDecided = runs.Count > (isForView ? 0 : 1);
+        foreach (string queue in isDecided ? [] : await JobLookup.ListQueuesAsync(client, cancellationToken).ConfigureAwait(false))
         {
             List<QueueJob> parents = await new JobLookup(client, queue).SearchAsync(name, StartsRun, cancellationToken).ConfigureAwait(false);
             runs.UnionWith(parents.Select(job => job.Run!.Id));

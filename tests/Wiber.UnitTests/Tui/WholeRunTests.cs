@@ -143,7 +143,7 @@ public sealed class WholeRunTests(SingleNode node) : IClassFixture<SingleNode>, 
         }
 
         foreach ((string name, string error) in ((string, string)[])
-            [("NAME-rows@9", "does not exist"), ("NAME-rows@2", "has started no jobs"), ("NAME…typo", "does not exist"), ("NAME…", "several runs")])
+            [("NAME-rows@9", "does not exist"), ("NAME…typo", "does not exist"), ("NAME…", "several runs")])
         {
             foreach (string command in (string[])["jobs", "jobs show", "jobs cancel NAME-rows"])
             {
@@ -152,6 +152,31 @@ public sealed class WholeRunTests(SingleNode node) : IClassFixture<SingleNode>, 
                 Assert.Equal((ExitCode.Failed, true), (rejected.ExitCode, rejected.Error.Contains(error, StringComparison.Ordinal)));
             }
         }
+    }
+
+    [Theory]
+    [InlineData("NAME@0")]
+    [InlineData("NAME-parent")]
+    public async Task A_parent_is_cancelled_as_a_run_before_it_has_started_a_job(string name)
+    {
+        await RunAsync("queue start NAME a --id NAME-parent");
+
+        Assert.Equal(ExitCode.Done, (await RunAsync($"jobs cancel --run {name}")).ExitCode);
+
+        Assert.Contains("\"cancelled\"", (await RunAsync("jobs show NAME NAME@0 --json")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_shortened_name_that_also_fits_the_run_of_a_removed_schedule_cancels_nothing()
+    {
+        string run = (await _client.RunScheduleAsync(_name)).Id!;
+        string removed = run.Replace("@", "-removed@", StringComparison.Ordinal);
+        await RunAsync($"queue start NAME-rows a --id {removed}");
+        await RunAsync($"queue start NAME-rows b --id row --parent NAME-rows/{removed}");
+
+        ConsoleRun rejected = await RunAsync($"jobs cancel --run {run.Replace("@", "…@", StringComparison.Ordinal)}");
+
+        Assert.Equal((ExitCode.Failed, true), (rejected.ExitCode, rejected.Error.Contains("several runs", StringComparison.Ordinal)));
     }
 
     [Theory]
