@@ -56,13 +56,13 @@ function Save-View([string] $Name) {
 # Kills the leader from the monitor, which saves its last screen when it exits.
 function Save-Failover([string] $Name) {
     $terminal = '-u', '-S', "$folder/tmux"
-    $command = $cli + 'monitor', '--picture', "$pictures/$Name"
+    $command = $cli + 'monitor', '--yes', '--picture', "$pictures/$Name"
     tmux @terminal -f /dev/null new-session -d -x 120 -y 32 env LC_ALL=C.UTF-8 COLORTERM=truecolor @command ';' set remain-on-exit on
     try {
         $screen = { tmux @terminal capture-pane -p }
         Wait-Text $screen '3/3 up'
 
-        # Its charts start empty. It has no prompts for an ephemeral cluster.
+        # Its charts start empty.
         Start-Sleep 30
         tmux @terminal send-keys (Get-WiberNode | Where-Object Role -EQ Leader).Id.TrimStart('n') K
         Wait-Text $screen 'leads in term \d+, .* after the kill'
