@@ -127,19 +127,19 @@ public sealed class QueueRightsTests(GuardedNode node) : IClassFixture<GuardedNo
         var join = new GroupJoin { Topics = [Queue], Queue = true, SessionTimeoutMs = 300_000 };
         var poll = new LeaseRequest { JoinedAt = (await Admin.JoinGroupAsync(Queue, "m", join)).JoinedAt, After = 0 };
         LeaseResponse lease = await Admin.LeaseAsync(Queue, "m", poll with { Max = 1 }, TimeSpan.FromSeconds(60));
-        await Admin.LeaseAsync(Queue, "m", poll with { After = lease.Lease, Acknowledged = [job.ToRange()] });
         (WiberClient reader, WiberClient monitor, WiberClient other) =
             (await AddTeamAsync("forge", ApiRole.Read), await AddTeamAsync("forge", ApiRole.Monitor), await AddTeamAsync("loom", ApiRole.Admin));
         WiberClient withoutOutput = Connect(await node.AddTokenAsync(
             "no-output", ApiRole.Read, TokenRights.Parse($"allow:read:group:{Queue} allow:read:topic:{Queue} deny:read:topic:{Queue}.job-output")));
-        Task<JobLine[]> FollowAsync(WiberClient client) => client.FollowJobAsync(Queue, job.ToRange()).ToArrayAsync().AsTask();
+        Task<JobLinePage> FollowAsync(WiberClient client) => client.FollowPagesAsync(Queue, job.ToRange(), default).FirstAsync().AsTask();
 
-        Assert.Single(await FollowAsync(reader));
+        Assert.Equal("running", (await FollowAsync(reader)).Job.State);
         foreach (WiberClient denied in (WiberClient[])[monitor, other, withoutOutput])
         {
             Assert.Equal(WiberErrorCodes.Forbidden, (await Assert.ThrowsAsync<WiberApiException>(() => FollowAsync(denied))).Code);
         }
 
+        await Admin.LeaseAsync(Queue, "m", poll with { After = lease.Lease, Acknowledged = [job.ToRange()] });
         Assert.Equal(1, (await monitor.GetQueueHistoryAsync()).Sum(hour => hour.Done));
         Assert.Equal(0, (await other.GetQueueHistoryAsync()).Sum(hour => hour.Done));
         await AssertLacksAsync("the right", other.GetQueueHistoryAsync(Queue));
