@@ -61,17 +61,14 @@ public sealed partial class WiberClient
     public async Task<JobPage> FindJobsAsync(
         string queue, JobFilter filter, string? after = null, int limit = 100, CancellationToken cancellationToken = default)
     {
-        static string? ToText(DateTimeOffset? time) => time is { } value ? TimestampConverter.ToText(value) : null;
-
-        string period = Pair("run", filter.Run) + Pair("since", ToText(filter.Since)) + Pair("until", ToText(filter.Until));
-        string query = limit.ToString(CultureInfo.InvariantCulture)
-            + Pair("state", filter.State) + Pair("key", filter.Key) + Pair("id", filter.Id) + period + Pair("after", after);
+        string query = limit.ToString(CultureInfo.InvariantCulture) + ToQuery(filter) + Pair("after", after);
         try
         {
             return await SendToQueueAsync(HttpMethod.Get, queue, $"jobs?limit={query}", [], WiberJsonContext.Default.JobPage, cancellationToken)
                 .ConfigureAwait(false);
         }
-        catch (WiberApiException error) when (error.IsOfRequestItself && period.Length > 0)
+        catch (WiberApiException error) when (error.IsOfRequestItself
+            && (filter.Run is not null || (filter.Since ?? filter.Until) is not null))
         {
             await ThrowIfOlderAsync(JobRecordsVersion, "selecting jobs by time or run", error, cancellationToken).ConfigureAwait(false);
             throw;

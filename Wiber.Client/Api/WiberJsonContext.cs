@@ -52,6 +52,7 @@ namespace Wiber.Client.Api;
 [JsonSerializable(typeof(LeaseRequest))]
 [JsonSerializable(typeof(LeaseResponse))]
 [JsonSerializable(typeof(JobPage))]
+[JsonSerializable(typeof(JobCauseList))]
 [JsonSerializable(typeof(GroupReset))]
 [JsonSerializable(typeof(GroupDescription))]
 [JsonSerializable(typeof(GroupList))]

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Api;
 
@@ -35,7 +36,16 @@ public sealed record WorkProblem
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Error { get; init; }
 
-    /// <summary>Gets the ID or handle of the job with that error, or null if it is unknown or the token may not read the topic.</summary>
+    /// <summary>
+    /// Gets up to three of the largest causes of a queue's dead jobs, or null if they are still being counted or the token may not
+    /// read the topic.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<JobCause>? Causes { get; init; }
+
+    /// <summary>
+    /// Gets the ID or handle of the job with the latest error, or null if it is unknown or the token may not read the topic.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Job { get; init; }
 

@@ -6,6 +6,8 @@ namespace Wiber.Client.Diagnostics;
 /// <summary>Checks the users' work: queues, groups, schedules, tokens, retention and scheduled backups.</summary>
 internal sealed class WorkCheck(ClusterSurvey cluster, IClusterAdvice advice)
 {
+    public const string NoWorkerKind = "no-worker";
+
     /// <summary>A day, plus a change to winter time and an hour for the run.</summary>
     private const long BackupAgeMsMax = 26 * 3_600_000;
 
@@ -66,7 +68,7 @@ internal sealed class WorkCheck(ClusterSurvey cluster, IClusterAdvice advice)
             "jobs are waiting, but the queue has no worker",
             "Start a worker. Pause the queue if the jobs should wait, or delete it if it is unused. "
                 + "To end jobs that wait too long, give the queue a deadline to start (--start-within, -StartWithin).")
-            with { Kind = "no-worker", IsTimed = true }),
+            with { Kind = NoWorkerKind, IsTimed = true }),
         .. OmitDetailed(cluster.Links.Center?.StuckGroups, WorkProblem.StalledGroup).Select(group => ClusterFinding.Warning(
             "Group",
             group,

@@ -29,13 +29,20 @@ internal static class WorkFindings
     {
         Message = TerminalText.Escape(
             $"{CountDead(run)}; {(run.Run is null ? $"a run of schedule {run.Schedule}" : $"the scheduled run {run.Run}")} failed"
-            + $"{(run.Job is null ? "" : $" in job {run.Job}")}{(run.Error is null ? "" : $"; error: {run.Error}")}"),
+            + $"{(run.Job is null ? "" : $" in job {run.Job}")}{(run.Error is null ? "" : $"; error: {run.Error}")}"
+            + (run.Causes is { Count: > 1 } ? NameCauses(run) : "")),
     };
 
     private static string CountDead(WorkProblem problem) => problem.Count == 1 ? "1 job is dead" : $"{problem.Count} jobs are dead";
 
     private static string NameJobs(WorkProblem problem) =>
         problem.Job is null ? "" : problem.Count > 1 ? $": {problem.Job} and {problem.Count - 1} more" : $": {problem.Job}";
+
+    /// <summary>Returns null for a single job, whose error says more, and while the causes are unknown.</summary>
+    private static string? NameCauses(WorkProblem problem) => problem is { Count: > 1, Causes: [_, ..] causes }
+        ? $"; {(causes.Count == 1 ? "cause" : "causes")}: {string.Join("; ", causes)}"
+            + (problem.Count - causes.Sum(cause => cause.Count) is > 0 and var rest ? $"; and {rest} more" : "")
+        : null;
 
     private static ClusterFinding? Describe(WorkProblem problem, IClusterAdvice advice) => problem.Kind switch
     {
@@ -80,6 +87,6 @@ internal static class WorkFindings
     private static ClusterFinding Warn(string check, WorkProblem problem, string message, string action) => ClusterFinding.Warning(
         check,
         problem.Name,
-        TerminalText.Escape(problem.Error is null ? message : $"{message}; latest error: {problem.Error}"),
+        TerminalText.Escape(message + (NameCauses(problem) ?? (problem.Error is null ? "" : $"; latest error: {problem.Error}"))),
         TerminalText.Escape(action));
 }

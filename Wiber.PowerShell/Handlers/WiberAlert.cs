@@ -35,7 +35,7 @@ public sealed class WiberAlert
     /// <summary>The queue, node or other subject.</summary>
     public string Target => _alert.Finding.Target;
 
-    /// <summary>The problem, with the latest error of its jobs. For an end, it is the last one that the handler saw.</summary>
+    /// <summary>The problem, with the causes of its jobs. For an end, it is the last one that the handler saw.</summary>
     public string Message => _alert.Finding.Message;
 
     /// <summary>The remedy, or null.</summary>

@@ -26,8 +26,12 @@ namespace Wiber.PowerShell.Jobs;
 /// <code>Get-WiberJob render -State Retrying, Dead -After 12h | Format-List</code>
 /// Shows why jobs failed in the last 12 hours.
 /// </example>
+/// <example>
+/// <code>Get-WiberJob render -State Dead -ByError | Select-Object -First 1 | Restart-WiberJob</code>
+/// Counts the dead jobs by cause, and retries those of the largest cause.
+/// </example>
 [Cmdlet(VerbsCommon.Get, "WiberJob", DefaultParameterSetName = ByFilter)]
-[OutputType(typeof(WiberJob))]
+[OutputType(typeof(WiberJob), typeof(WiberJobCause))]
 public sealed class GetWiberJobCommand : ClusterCommand
 {
     private const string ByFilter = "Filter";
@@ -47,6 +51,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
     /// <summary>Selects the jobs in these states. Default: the unfinished jobs.</summary>
     [Parameter(ParameterSetName = ByFilter)]
     [ValidateNotNullOrEmpty]
+    [Alias("S")] // -Search would make this abbreviation ambiguous.
     public WiberJobState[]? State { get; set; }
 
     /// <summary>Selects the jobs with this key.</summary>
@@ -77,6 +82,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
     [InstantTransformation]
     [ArgumentCompleter(typeof(AgeCompleter))]
     [ValidateNotNull]
+    [Alias("B")] // -ByError would make this abbreviation ambiguous.
     public object? Before { get; set; }
 
     /// <summary>
@@ -89,6 +95,34 @@ public sealed class GetWiberJobCommand : ClusterCommand
     [NoScriptBlock]
     [RunTransformation]
     public string? Run { get; set; }
+
+    /// <summary>Selects the dead and retrying jobs whose error contains this text, ignoring case.</summary>
+    [Parameter(ParameterSetName = ByFilter)]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? ErrorText { get; set; }
+
+    /// <summary>Selects the dead and retrying jobs of a cause, by its ID from -ByError.</summary>
+    [Parameter(ParameterSetName = ByFilter)]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? Cause { get; set; }
+
+    /// <summary>
+    /// Counts the dead and retrying jobs by cause: errors that differ only in numbers, IDs, paths and quoted text. Pipe a cause to
+    /// Get-WiberJob, Restart-WiberJob or Stop-WiberJob to select the jobs that were counted.
+    /// </summary>
+    [Parameter(ParameterSetName = ByFilter)]
+    public SwitchParameter ByError { get; set; }
+
+    /// <summary>Finds jobs in all queues by a part of their ID or key, or of a dead or retrying job's error.</summary>
+    [Parameter(Mandatory = true, ParameterSetName = nameof(Search))]
+    [ArgumentCompleter(typeof(NoCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? Search { get; set; }
 
     /// <summary>
     /// Specifies the timeout for a request to the cluster, including all retries, in seconds or as a duration such as 500ms or 2m.
@@ -103,6 +137,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
 
     /// <summary>Specifies the maximum number of jobs. Default: unlimited.</summary>
     [Parameter(ParameterSetName = ByFilter)]
+    [Parameter(ParameterSetName = nameof(Search))]
     [ValidateRange(1, long.MaxValue)]
     public long? First { get; set; }
 
@@ -150,6 +185,18 @@ public sealed class GetWiberJobCommand : ClusterCommand
 
     private void WriteMatches(ClusterConnection connection)
     {
+        if (Search is not null)
+        {
+            WriteFound(connection);
+            return;
+        }
+
+        if (ByError)
+        {
+            WriteCauses(connection);
+            return;
+        }
+
         if (Queue is null && Run is not null)
         {
             foreach (WiberJobState? state in State?.Distinct().Cast<WiberJobState?>() ?? [null])
@@ -165,6 +212,49 @@ public sealed class GetWiberJobCommand : ClusterCommand
         foreach (string queue in listed.Union(pattern.Plain).Order(StringComparer.Ordinal))
         {
             Guard(queue, () => WriteQueueOrJob(connection, queue));
+        }
+    }
+
+    private void WriteFound(ClusterConnection connection)
+    {
+        var queues = new NamePattern(Queue);
+        for (JobPage? page = null; page is not { Next: null } && _count != First;)
+        {
+            string? after = page?.Next;
+            page = Await(token => connection.Client.SearchJobsAsync(Search!, after, WiberClient.JobsPerRequest, token));
+            foreach (QueueJob job in page.Jobs.Where(job => queues.IsMatch(job.Queue)).TakeWhile(_ => _count != First))
+            {
+                Write(connection, job);
+            }
+
+            Progress("Searching jobs", $"{_count} found so far");
+        }
+    }
+
+    private void WriteCauses(ClusterConnection connection)
+    {
+        var pattern = new NamePattern(Queue);
+        WiberJobState?[] states = [.. State?.Distinct().Cast<WiberJobState?>() ?? [null]];
+        bool isEither = states.Length == 2 && states.All(state => state is WiberJobState.Dead or WiberJobState.Retrying);
+        var causes = new List<WiberJobCause>();
+        foreach (string? queue in pattern.NeedsList ? [null] : pattern.Plain.Cast<string?>())
+        {
+            foreach (WiberJobState? state in isEither ? [null] : states)
+            {
+                JobCauseList list = Await(token => connection.Client.GetJobCausesAsync(queue, ToFilter(state), token));
+                causes.AddRange(list.Causes.Where(cause => queue is not null || pattern.IsMatch(cause.Queue))
+                    .Select(cause => new WiberJobCause(cause, list.Filter, connection.ConfigOrAddresses)));
+                if (list.Count - list.Causes.Sum(cause => cause.Count) is > 0 and var rest)
+                {
+                    WriteWarning($"Only {list.Causes.Count} causes are listed, and {rest} more jobs have other causes.");
+                }
+            }
+        }
+
+        foreach (WiberJobCause cause in causes.OrderByDescending(cause => cause.Jobs).TakeWhile(_ => _count != First))
+        {
+            _count++;
+            WriteObject(cause);
         }
     }
 
@@ -211,7 +301,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
     private void WriteJobs(ClusterConnection connection, string queue)
     {
         long before = _count;
-        string? name = Piped?.Message is null && (After ?? Before ?? Run) is null ? Id : null;
+        string? name = Piped?.Message is null && (After ?? Before ?? Run ?? ErrorText ?? Cause) is null ? Id : null;
 
         // Only after -Id does an ID take precedence over a handle.
         bool isHandle = name is not null && JobNames.ParseHandle(name) is not null && EngineInternals.IsPositional(this, nameof(Id));
@@ -242,9 +332,9 @@ public sealed class GetWiberJobCommand : ClusterCommand
 
         if (Piped?.Message is { Position: var (topic, partition, offset) } piped)
         {
-            if ((After ?? Before ?? Run) is not null)
+            if ((After ?? Before ?? Run ?? ErrorText ?? Cause) is not null)
             {
-                throw piped.Reject("-After, -Before and -Run search its queue");
+                throw piped.Reject("-After, -Before, -Run, -ErrorText and -Cause search its queue");
             }
 
             _check.Run(this, topic, partition, offset);
@@ -263,13 +353,19 @@ public sealed class GetWiberJobCommand : ClusterCommand
     private IEnumerable<QueueJob> List(string queue, WiberJobState? state) =>
         JobList.Read(this, queue, ToFilter(state), First - _count ?? long.MaxValue, names => _names = names);
 
-    private JobFilter ToFilter(WiberJobState? state) => new()
+    private JobFilter ToFilter(WiberJobState? state)
     {
-        State = state?.ToString().ToLowerInvariant(),
-        Key = Key,
-        Id = Id,
-        Run = Run,
-        Since = (DateTimeOffset?)After,
-        Until = (DateTimeOffset?)Before,
-    };
+        JobFilter piped = (Piped?.Current?.BaseObject as WiberJobCause)?.Filter ?? default;
+        return piped with
+        {
+            State = state?.ToString().ToLowerInvariant() ?? piped.State,
+            Key = Key ?? piped.Key,
+            Id = Id ?? piped.Id,
+            Run = Run ?? piped.Run,
+            Since = (DateTimeOffset?)After ?? piped.Since,
+            Until = (DateTimeOffset?)Before ?? piped.Until,
+            Error = ErrorText ?? piped.Error,
+            Cause = Cause ?? piped.Cause,
+        };
+    }
 }

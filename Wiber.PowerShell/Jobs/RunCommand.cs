@@ -3,6 +3,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Jobs;
@@ -33,7 +34,14 @@ public abstract class RunCommand : JobCommand
 
     internal override void ProcessInput()
     {
-        if (Run is null)
+        if (Piped?.Current?.BaseObject is WiberJobCause cause && Operation is not null)
+        {
+            ChangeCause(ParameterSetName == ByPosition && Queue == cause.Queue ? cause : throw CommandException.InvalidArgument(
+                "a piped cause selects its own jobs, so it cannot be combined with a queue, -Id, -Key or -Run",
+                "Apply the conditions in Get-WiberJob -ByError.",
+                cause));
+        }
+        else if (Run is null)
         {
             base.ProcessInput();
         }
@@ -72,6 +80,32 @@ public abstract class RunCommand : JobCommand
             }
 
             WriteWarning($"Run {Run} has no job to {Operation!.ToLowerInvariant()}.");
+        }
+    }
+
+    private void ChangeCause(WiberJobCause cause)
+    {
+        ClusterConnection connection = ConnectToLeader();
+        string jobs = cause.Jobs == 1 ? "1 job" : $"{cause.Jobs} jobs";
+        if (!ShouldProcess(
+            $"{jobs} of queue {cause.Queue} ({cause.Text}), cluster of {connection.ConfigOrAddresses}", Operation!))
+        {
+            return;
+        }
+
+        long count = 0;
+        foreach (IReadOnlyList<QueueJob> page in
+            Enumerate(token => connection.Client.ListJobsAsync(cause.Queue, cause.Filter, long.MaxValue, token)).Where(
+                page => page.Count > 0))
+        {
+            Progress($"{Operation} jobs", $"{count} of {cause.Jobs}", (int)Math.Min(100, 100 * count / cause.Jobs));
+            Apply(connection, CreateControl(connection, cause.Queue), [.. page.Select(job => job.ToRange())]);
+            count += page.Count;
+        }
+
+        if (count < cause.Jobs)
+        {
+            WriteWarning($"{cause.Jobs - count} of the {jobs} changed after they were counted, and were skipped.");
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Management.Automation;
 using System.Reflection;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Jobs;
 using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Parameters;
@@ -53,9 +54,19 @@ internal sealed class PipelineInput
             Message?.RequireOtherTarget(_cmdlet);
         }
 
-        if (_selector is null || Current is not { } input)
+        if (_selector is null || Current is not { } input
+            || (input.BaseObject is WiberJobCause && _cmdlet is JobCommand { Operation: not null }))
         {
             return;
+        }
+
+        if (input.BaseObject is not WiberJobCause
+            && input.TypeNames.FirstOrDefault()?.EndsWith(nameof(WiberJobCause), StringComparison.Ordinal) is true
+            && _cmdlet is JobCommand or GetWiberJobCommand)
+        {
+            // It would select its whole queue.
+            throw CommandException.InvalidArgument(
+                "a copy of a cause does not keep which jobs were counted", "Select its jobs with Get-WiberJob -Cause.", input);
         }
 
         Kind = KindOf(input);

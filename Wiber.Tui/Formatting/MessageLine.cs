@@ -63,6 +63,8 @@ internal static class JsonLine
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     });
 
+    public static string Of(JobCause cause) => Write(cause, Api.JobCause);
+
     public static string Of(ClusterStatus status) => Write(status, Api.ClusterStatus);
 
     public static string Of(PublishAnswer answer) => Write(answer, Api.PublishAnswer);

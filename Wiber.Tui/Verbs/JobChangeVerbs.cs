@@ -20,6 +20,7 @@ internal static class JobChangeVerbs
         A running job is cancelling until its worker has stopped it. Other queues and groups still receive its message. The
         command also discards dead jobs. It fails if a job that you specify by JOB or --id is done or expired.
         With --run and no queue, it cancels the whole run, so that a job that waits for the run does not start.
+        With --error or --cause, it states the number of jobs, asks in a terminal, and omits the jobs that fail later.
 
         Examples:
           wiber jobs cancel render intro outro
@@ -30,58 +31,71 @@ internal static class JobChangeVerbs
     public static Verb CreateRetry() => new("retry", "Run retrying, postponed, delayed or dead jobs now.", """
         A dead job gets all of its attempts again. A job that is done, cancelled or expired cannot be retried.
         With --run and no queue, the command retries the dead and retrying jobs of the run in all queues.
+        With --error or --cause, it states the number of jobs, asks in a terminal, and omits the jobs that fail later.
 
         Examples:
           wiber jobs retry render intro
           wiber jobs retry render --state dead
+          wiber jobs retry import --state dead --error offline
           wiber jobs retry --run nightly
         """);
 
-    public static Task<int> CancelAsync(
-        CommandContext context, WiberClient client, string? queue, JobSelection selection) => RunAsync(
-        context, client, queue, selection, "cancelled",
-        _ => queue is null
-            ? new RunJobs(client, selection.ReadFilter(context.Arguments)).ListToCancelAsync(context.CancellationToken)
-            : selection.ReadAsync(client, context, queue),
-        (control, jobs) => control.CancelAsync([.. jobs.Select(job => job.ToRange())], context.CancellationToken));
+    public static async Task<int> CancelAsync(CommandContext context, WiberClient client, string? queue, JobSelection selection)
+    {
+        FailedJobSet? counted = await ConfirmAsync(context, client, queue, selection, "Cancel");
+        return await RunAsync(
+            context, client, queue, selection, "cancelled", counted?.Count,
+            _ => counted?.ListAsync(context.CancellationToken) ?? (queue is null
+                ? new RunJobs(client, selection.ReadFilter(context.Arguments)).ListToCancelAsync(context.CancellationToken)
+                : selection.ReadAsync(client, context, queue)),
+            (control, jobs) => control.CancelAsync([.. jobs.Select(job => job.ToRange())], context.CancellationToken));
+    }
 
-    public static Task<int> RetryAsync(
-        CommandContext context, WiberClient client, string? queue, JobSelection selection) => RunAsync(
-        context, client, queue, selection, "retried",
-        warn => queue is null
-            ? new RunJobs(client, selection.ReadFilter(context.Arguments)).ListToRetryAsync(context.CancellationToken)
-            : OrderRetriesAsync(context, client, selection.ReadAsync(client, context, queue), warn),
-        (control, jobs) => control.RetryAsync(jobs, context.CancellationToken));
+    public static async Task<int> RetryAsync(CommandContext context, WiberClient client, string? queue, JobSelection selection)
+    {
+        FailedJobSet? counted = await ConfirmAsync(context, client, queue, selection, "Retry");
+        return await RunAsync(
+            context, client, queue, selection, "retried", counted?.Count,
+            warn => queue is null && counted is null
+                ? new RunJobs(client, selection.ReadFilter(context.Arguments)).ListToRetryAsync(context.CancellationToken)
+                : RetryOrder.ApplyAsync(
+                    client, counted?.ListAsync(context.CancellationToken) ?? selection.ReadAsync(client, context, queue),
+                        FormatRetry,
+                    warning => warn($"warning: {warning}"), context.CancellationToken),
+            (control, jobs) => control.RetryAsync(jobs, context.CancellationToken));
+    }
 
     /// <summary>Returns the command that retries a whole run.</summary>
     public static string FormatRetry(string run) => $"wiber jobs retry --run {ShellQuote.Sh(run)}";
 
-    private static async IAsyncEnumerable<IReadOnlyList<QueueJob>> OrderRetriesAsync(
-        CommandContext context, WiberClient client, IAsyncEnumerable<IReadOnlyList<QueueJob>> pages, Action<string> warn)
+    /// <summary>
+    /// Counts the jobs that an error or a cause selects, and states the number. Returns null for any other selection.
+    /// </summary>
+    private static async Task<FailedJobSet?> ConfirmAsync(
+        CommandContext context, WiberClient client, string? queue, JobSelection selection, string action)
     {
-        var order = new RetryOrder();
-        await foreach (IReadOnlyList<QueueJob> page in pages)
+        if (selection.ReadFilter(context.Arguments) is not { SelectsFailures: true } filter)
         {
-            if (order.DeferFollowUps(page) is [_, ..] jobs)
-            {
-                yield return jobs;
-            }
+            return null;
         }
 
-        foreach (string warning in await order.FindWarningsAsync(client, FormatRetry, context.CancellationToken))
+        FailedJobSet jobs = await FailedJobSet.CountAsync(client, queue, filter, context.CancellationToken);
+        bool asks = context.Streams.IsInputTerminal && !selection.IsConfirmed(context.Arguments);
+        if (jobs.Count > 0 && asks)
         {
-            warn($"warning: {warning}");
+            Confirmation.Require(context, isGiven: false, $"{action} {jobs} in {selection.Describe(context.Arguments, queue)}?");
+        }
+        else if (jobs.Count > 0)
+        {
+            context.Error.WriteLine($"wiber: selected {jobs}");
         }
 
-        foreach (QueueJob[] jobs in order.ListFollowUps())
-        {
-            yield return jobs;
-        }
+        return jobs;
     }
 
     private static async Task<int> RunAsync(
         CommandContext context, WiberClient client, string? queue, JobSelection selection,
-        string effect, ListJobs list, Change change)
+        string effect, long? total, ListJobs list, Change change)
     {
         var printer = new JobPrinter(context, needsQueue: queue is null) { TerminalRowsMax = JobsVerb.TableRows };
         (ErrorList errors, ErrorList finished) = (new(), new());
@@ -102,7 +116,9 @@ internal static class JobChangeVerbs
                         .Add(error);
                 }
 
-                progress.Show(new ProgressReport($"jobs {effect} so far: {printer.Count}", null));
+                progress.Show(new ProgressReport(
+                    $"jobs {effect} so far: {printer.Count}{(total is null ? "" : $" of {total}")}",
+                        (int?)(100 * printer.Count / total)));
             }
         }
         finally
@@ -126,6 +142,12 @@ internal static class JobChangeVerbs
         else if (printer.IsTruncated)
         {
             context.Error.WriteLine($"wiber: {effect} {printer.Count} jobs; these are the first {JobsVerb.TableRows}");
+        }
+
+        if (total - matchCount is > 0 and var missed)
+        {
+            context.Error.WriteLine(
+                $"warning: {missed} of the {total} jobs changed after they were counted, and were not {effect}");
         }
 
         ErrorList reported = errors.Count == 0 && printer.Count == 0 ? finished : errors;

@@ -10,7 +10,8 @@ namespace Wiber.Tui.Verbs;
 /// <summary>The filters and names that select jobs in <c>wiber jobs</c>.</summary>
 internal sealed class JobSelection
 {
-    private const string SpecifyJobs = "specify either the IDs of the jobs, or --state, --key, --id, --run, --since or --until";
+    private const string SpecifyJobs =
+        "specify either the IDs of the jobs, or --state, --key, --id, --run, --since, --until, --error or --cause";
 
     private readonly Option<string?> _state = new("--state")
     {
@@ -34,6 +35,21 @@ internal sealed class JobSelection
 
     private readonly Option<DateTimeOffset?> _until = FilterOptions.Time("--until", "Select the jobs that were published before this time.");
 
+    private readonly Option<string?> _error = new("--error")
+    {
+        Description = "Select the dead and retrying jobs whose error contains this text, ignoring case.",
+        HelpName = "TEXT",
+    };
+
+    private readonly Option<string?> _cause = new("--cause")
+    {
+        Description = "Select the dead and retrying jobs of a cause, by its ID from wiber jobs --by-error.",
+        HelpName = "ID",
+    };
+
+    private readonly Option<bool> _yes =
+        new("--yes", "-y") { Description = "With --error or --cause, do not ask for confirmation." };
+
     private readonly Argument<string?> _queue = new("QUEUE")
     {
         Description = "The queue. Omit it with --run to include all queues. A single job also needs none if it is given as QUEUE/ID, or "
@@ -51,7 +67,10 @@ internal sealed class JobSelection
 
     public JobSelection(Verb verb) => Array.ForEach(Filters, verb.Options.Add);
 
-    private Option[] Filters => [_state, _key, _id, _run, _since, _until];
+    private Option[] Filters => [_state, _key, _id, _run, _since, _until, _error, _cause];
+
+    /// <summary>Adds the option of a command that asks before it changes jobs.</summary>
+    public void AddConfirmation(Verb verb) => verb.Options.Add(_yes);
 
     /// <summary>Adds the queue, which a run can replace, and the names of jobs as an alternative to the filters.</summary>
     public void AddArguments(Verb verb)
@@ -116,7 +135,11 @@ internal sealed class JobSelection
         Run = _runId ?? arguments.GetValue(_run),
         Since = arguments.GetValue(_since),
         Until = arguments.GetValue(_until),
+        Error = arguments.GetValue(_error),
+        Cause = arguments.GetValue(_cause),
     };
+
+    public bool IsConfirmed(ParseResult arguments) => arguments.GetValue(_yes);
 
     /// <summary>Reads the named jobs, or else those that match the filters. No page is empty.</summary>
     /// <exception cref="CommandException">No job has the specified ID.</exception>
@@ -179,7 +202,7 @@ internal sealed class JobSelection
         arguments.GetValue(_queue) is { } word && word != queue ? [word] : arguments.GetValue(_names) ?? [];
 
     /// <summary>Returns the queue or the run, as the subject of a message.</summary>
-    private string Describe(ParseResult arguments, string? queue) =>
+    public string Describe(ParseResult arguments, string? queue) =>
         queue is null ? $"run {arguments.GetValue(_run)}" : $"queue {queue}";
 
     private void RequireMatch(ParseResult arguments, string? queue, bool hasMatch)

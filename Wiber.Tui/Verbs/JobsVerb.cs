@@ -27,10 +27,14 @@ internal static class JobsVerb
             With --json, prints one line per job: {"queue", "topic", "topicNumber", "partition", "offset", "state", "id", "key",
             "preview", "attempts", "worker", "since", "nextRetry", "lastError"}, plus "client", "failedAt", "progress",
             "lastAttempt", "changedBy", "changedAt", "parent", "waitsFor" and "run" where they apply.
+            With --by-error --json, prints one line per cause: {"id", "queue", "text", "location"?, "count", "firstFailedAt",
+            "lastFailedAt", "job", "error", "asOf"}.
 
             Examples:
               wiber jobs render
               wiber jobs render --state dead --since 12h
+              wiber jobs render --state dead --by-error
+              wiber jobs --search c1500
               wiber jobs --run nightly
               wiber jobs show render intro
               wiber jobs cancel render intro
@@ -46,18 +50,38 @@ internal static class JobsVerb
         };
         verb.Arguments.Add(queue);
         var selection = new JobSelection(verb);
-        verb.Options.Add(max);
+        var byError = new Option<bool>("--by-error")
+        {
+            Description =
+                "Count the dead and retrying jobs by cause: errors that differ only in numbers, IDs, paths and quoted text.",
+        };
+        var search = new Option<string?>("--search")
+        {
+            Description = "Find jobs in all queues by a part of their ID or key, or of a dead or retrying job's error.",
+            HelpName = "TEXT",
+        };
+        Array.ForEach<Option>([max, byError, search], verb.Options.Add);
         runner.Bind(verb, async context =>
         {
             string? name = context.Arguments.GetValue(queue);
+            (string? text, long? limit) = (context.Arguments.GetValue(search), context.Arguments.GetValue(max));
+            bool countsCauses = context.Arguments.GetValue(byError);
+            if (text is not null
+                && (text.Length == 0 || name is not null || countsCauses || selection.ReadFilter(context.Arguments) != default))
+            {
+                throw new CommandException(ExitCode.Usage, "--search needs a text, and takes no queue and no filter");
+            }
+
             using WiberClient client = await context.ConnectToLeaderAsync();
             await selection.ResolveRunAsync(client, context);
-            return await QueueHint.AddAsync(
-                context, client, name, () => ListAsync(context, client, selection, name, context.Arguments.GetValue(max)));
+            return await QueueHint.AddAsync(context, client, name, () =>
+                text is not null ? JobSearchVerbs.SearchAsync(context, client, text, limit)
+                : countsCauses ? JobSearchVerbs.ListCausesAsync(context, client, selection, name, limit)
+                : ListAsync(context, client, selection, name, limit));
         });
         AddShow(runner, verb);
-        Add(runner, verb, JobChangeVerbs.CreateCancel(), needsSelection: true, JobChangeVerbs.CancelAsync);
-        Add(runner, verb, JobChangeVerbs.CreateRetry(), needsSelection: true, JobChangeVerbs.RetryAsync);
+        Add(runner, verb, JobChangeVerbs.CreateCancel(), needsSelection: true, JobChangeVerbs.CancelAsync, asks: true);
+        Add(runner, verb, JobChangeVerbs.CreateRetry(), needsSelection: true, JobChangeVerbs.RetryAsync, asks: true);
         AddWait(runner, verb);
         return verb;
     }
@@ -262,14 +286,20 @@ internal static class JobsVerb
         });
     }
 
-    private static void Add(CommandRunner runner, Verb parent, Verb verb, bool needsSelection, SelectionAction run)
+    private static void Add(
+        CommandRunner runner, Verb parent, Verb verb, bool needsSelection, SelectionAction run, bool asks = false)
     {
         var selection = new JobSelection(verb);
         selection.AddArguments(verb);
+        if (asks)
+        {
+            selection.AddConfirmation(verb);
+        }
+
         verb.Validators.Add(result =>
         {
             // A filter of the list would be ignored, so the command would act on more jobs than intended.
-            if (parent.Options.Any(each => result.GetResult(each) is { Tokens.Count: > 0 })
+            if (parent.Options.Any(each => result.GetResult(each) is { Implicit: false })
                 || parent.Arguments.Any(each => result.GetResult(each) is { Tokens.Count: > 0 }))
             {
                 result.AddError($"specify the queue and the filters after \"{verb.Name}\"");

@@ -173,7 +173,7 @@ groups:
       - alert: WiberJobsDead
         expr: max by (job, group) (wiber_queue_problem_jobs{state="dead"} and on (job, instance) wiber_raft_is_leader == 1) > 0
         labels: {severity: warning}
-        annotations: {summary: "Queue {{ $labels.group }} has dead jobs: {{ $value }}. Retry or cancel them; wiber doctor shows the latest error."}
+        annotations: {summary: "Queue {{ $labels.group }} has dead jobs: {{ $value }}. Retry or cancel them; wiber doctor shows the causes."}
 
       # WiberJobsDead covers a queue that only has dead jobs.
       - alert: WiberQueueFailing

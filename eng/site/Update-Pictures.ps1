@@ -126,7 +126,7 @@ try {
     $page = (Invoke-RestMethod "http://$debugger/json/list" -NoProxy).Where({ $_.type -eq 'page' })[0].webSocketDebuggerUrl
     $null = $socket.ConnectAsync($page, [Threading.CancellationToken]::None).GetAwaiter().GetResult()
 
-    Open-View 'queues/import?state=dead' 755 'no account for c1500'
+    Open-View 'queues/import?state=dead' 940 'no account for c1500'
     Save-View gateway-jobs.png
     Open-View schedules 510 '(?s)Recent runs.*3 dead'
     Save-View gateway-schedules.png
@@ -143,6 +143,17 @@ try {
     Save-Failover monitor.svg
     $null = Start-WiberCluster -Config $cluster.Config -Timeout 60
     $null = Wait-WiberCluster -AllNodes
+
+    # A worse night, after the pictures that show the guide's three dead jobs.
+    $null = New-WiberQueue billing -Attempts 1
+    Set-Content Send-Invoice.ps1 'param([int] $Customer)',
+        'if ($Customer -eq 1717) { throw "the amount 12,50,00 is not a number" }',
+        'if ($Customer -le 1200) { throw "the database is offline" }',
+        'throw "customer c$Customer has no account"'
+    $null = Register-WiberHandler billing -Parallel 4 { ./Send-Invoice.ps1 $_.Payload } 3>$null
+    $null = 1..2000 | Start-WiberJob billing -Id { "c$_" } | Wait-WiberJob -WarningAction Ignore
+    Open-View 'queues/billing?state=dead' 690 '2,000 dead jobs, 3 causes'
+    Save-View gateway-causes.png
 
     $load.Shell.Stop()
     Open-View consensus 845 'Raft messages'

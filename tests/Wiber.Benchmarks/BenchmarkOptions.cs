@@ -46,6 +46,10 @@ internal sealed record BenchmarkOptions
           --jobs N                   the jobs of the case isolated (100)
           --short                    all cases in about two minutes: --cases all --seconds 1.5 --lines 300000
 
+        Or it measures how long it takes to count dead jobs by cause, and to search them.
+
+          --causes N,...             the numbers of dead jobs, such as 10000,100000
+
         Or it measures the performance goals, in about ten minutes. --markdown replaces only their section, too.
 
           --goals                    all goals, with --sizes 256 --seconds 2 --warm-up 1 --messages 2000000; later options override these.
@@ -133,6 +137,9 @@ internal sealed record BenchmarkOptions
     /// <summary>Whether --jobs is specified.</summary>
     public bool HasJobs { get; init; }
 
+    /// <summary>The numbers of dead jobs whose causes are counted.</summary>
+    public IReadOnlyList<int> DeadJobs { get; init; } = [];
+
     /// <summary>The everyday cases to measure.</summary>
     public IReadOnlyList<string> Cases { get; init; } = [];
 
@@ -209,6 +216,8 @@ internal sealed record BenchmarkOptions
                 "--rate" => options with { Rate = Number(name, value, 1, 100_000) },
                 "--goal" => options.WithGoals(Choices(name, value, Goal.Ids)),
                 "--cases" => options with { Cases = value == "all" ? EverydayCase.Ids : Choices(name, value, EverydayCase.Ids) },
+                "--causes" => options with { DeadJobs =
+                    [.. value.Split(',').Select(count => (int)Number(name, count, 10, 1_000_000)).Distinct()] },
                 "--lines" => options with { Lines = [.. value.Split(',').Select(count => (long)Number(name, count, 2, 100_000_000))] },
                 "--links" => options with { LinkMegabits = [.. value.Split(',').Select(rate => Number(name, rate, 0.1, 100))] },
                 "--pauses" => options with { Faults = value == "all" ? Fault.Names : Choices(name, value, Fault.Names) },

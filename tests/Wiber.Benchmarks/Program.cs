@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Wiber.Benchmarks;
+using Wiber.Benchmarks.Causes;
 using Wiber.Benchmarks.Everyday;
 using Wiber.Benchmarks.Floor;
 using Wiber.Benchmarks.Goals;
@@ -74,6 +75,11 @@ try
     if (options.LinkMegabits.Count > 0)
     {
         return await LinkRun.RunAsync(options, stop.Token);
+    }
+
+    if (options.DeadJobs.Count > 0)
+    {
+        return await CauseRun.RunAsync(options, stop.Token);
     }
 
     if (options.Faults.Count > 0)

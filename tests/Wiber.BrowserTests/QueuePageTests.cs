@@ -92,7 +92,8 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await Expect(page.Locator("#section-queues .sorted .status .fair")).ToHaveTextAsync("failing");
         await Browser.GoAsync(page, "");
         ILocator problem = page.GetByRole(AriaRole.Link, new() { Name = "Dead jobs: loader" }).First;
-        await problem.WaitForAsync();
+        await page.Locator("#section-overview .problem", new() { HasText = "Dead jobs: loader" }).GetByText(
+            "Details and remedy").ClickAsync();
         await Expect(page.Locator(".problem code", new() { HasText = "wiber jobs retry loader" }).First).ToBeVisibleAsync();
         await Expect(page.Locator("#section-overview .problems")).Not.ToContainTextAsync("`");
         await AxeCheck.PassOnDeskAndPhoneAsync(page, "the overview");

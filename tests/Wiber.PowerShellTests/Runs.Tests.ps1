@@ -35,6 +35,24 @@ Describe 'A run' {
         "$($job | Receive-WiberJob 6>&1)" | Should -Be "child jobs: 500 in $rows"
     }
 
+    It 'lists its failures by cause, and a piped cause selects the jobs that were counted' {
+        $parent = Start-WiberJob $split -Id night
+        $null = 1..5 | Start-WiberJob $rows -Parent $parent -Id { "c$_" }
+        $null = Register-WiberHandler $rows { throw ($_.Payload -le 2 ? 'the database is offline' : "customer $($_.Payload) has no account") }
+        $null = Wait-WiberJob $rows -All -WarningAction Ignore
+        $causes = Get-WiberJob -Run "$split/night" -ByError
+        $null = Start-WiberJob $rows 6 | Wait-WiberJob -WarningAction Ignore
+        Get-WiberHandler | Unregister-WiberHandler
+
+        $causes -join '; ' | Should -Be '3 × customer … has no account; 2 × the database is offline'
+        ($causes[0] | Get-WiberJob).Id | Should -Be night/c3, night/c4, night/c5
+        { $causes[0] | Select-Object * | Get-WiberJob } | Should -Throw '*copy of a cause*'
+        $causes[0] | Restart-WiberJob -WhatIf
+        ($causes[0] | Restart-WiberJob -PassThru).State | Should -Be Waiting, Waiting, Waiting
+        @(Get-WiberJob $rows -ErrorText account).Count | Should -Be 1
+        (Get-WiberJob -Search 'DATABASE is').Id | Should -Be night/c1, night/c2
+    }
+
     It 'fails its parent if two rows have one ID, after it has started the others' {
         $null = Register-WiberHandler $split {
             'a1', 'a2', 'b1' | Start-WiberJob $using:rows -Parent $_ -Id { $_.Substring(0, 1) }

@@ -10,13 +10,13 @@ internal static partial class JobError
 
     public const int SummaryCharsMax = 200;
 
+    public const string TailHeading = "Last output:\n";
+
     /// <summary>Keeps a request with many failures within the node's body limit.</summary>
     private const int SentCharsMax = 4_000;
 
     /// <summary>Fits into the end that a node keeps, together with its heading.</summary>
     private const int TailCharsMin = 900;
-
-    private const string TailHeading = "Last output:\n";
 
     private const string Heading = JobFailure.DetailSeparator + TailHeading;
 
@@ -73,7 +73,7 @@ internal static partial class JobError
         text.Length <= count ? text : text[..(char.IsLowSurrogate(text[count]) && count > 0 ? count - 1 : count)];
 
     /// <summary>Returns the last of several lines of a program's standard error that is not a stack frame.</summary>
-    private static string? FindLastQuotedLine(string error)
+    public static string? FindLastQuotedLine(string error)
     {
         if (!ProgramPrefix().IsMatch(error))
         {
@@ -90,7 +90,7 @@ internal static partial class JobError
     }
 
     [GeneratedRegex("^exit code -?[0-9]{1,10}: ")]
-    private static partial Regex ProgramPrefix();
+    public static partial Regex ProgramPrefix();
 
     private static string TakeEnd(string text, int count) =>
         text.Length <= count ? text : text[^(count > 0 && char.IsLowSurrogate(text[^count]) ? count - 1 : count)..];

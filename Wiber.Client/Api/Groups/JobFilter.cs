@@ -25,4 +25,18 @@ public readonly record struct JobFilter
 
     /// <summary>Gets a time that selects the jobs that were published before it, or null.</summary>
     public DateTimeOffset? Until { get; init; }
+
+    /// <summary>
+    /// Gets a text that selects the dead and retrying jobs whose error contains it, or null. Case is ignored, as are the call stack
+    /// and the output. An ellipsis stands for any characters.
+    /// </summary>
+    public string? Error { get; init; }
+
+    /// <summary>Gets a <see cref="JobCause.Id"/> that selects the dead and retrying jobs with that cause, or null.</summary>
+    public string? Cause { get; init; }
+
+    /// <summary>Gets a <see cref="JobCause.AsOf"/> that selects the dead and retrying jobs that had failed by then, or null.</summary>
+    public long? AsOf { get; init; }
+
+    internal bool SelectsFailures => Error is not null || Cause is not null || AsOf is not null;
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
@@ -14,6 +15,39 @@ internal sealed class RetryOrder
     private const int CheckedRunsMax = 100;
 
     private readonly List<QueueJob> _followUps = [];
+
+    /// <summary>Lists pages in this order, for a caller that retries each before it reads the next. No page is empty.</summary>
+    /// <param name="client">The client.</param>
+    /// <param name="pages">The jobs. Each page has those of one queue.</param>
+    /// <param name="formatRetry">See <see cref="FindWarningsAsync"/>; null if no warnings are wanted.</param>
+    /// <param name="warn">Receives the warnings.</param>
+    /// <param name="cancellationToken">Cancels the requests.</param>
+    public static async IAsyncEnumerable<IReadOnlyList<QueueJob>> ApplyAsync(
+        WiberClient client, IAsyncEnumerable<IReadOnlyList<QueueJob>> pages, Func<string, string>? formatRetry,
+            Action<string> warn,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var order = new RetryOrder();
+        await foreach (IReadOnlyList<QueueJob> page in pages.ConfigureAwait(false))
+        {
+            if (order.DeferFollowUps(page) is [_, ..] jobs)
+            {
+                yield return jobs;
+            }
+        }
+
+        foreach (string warning in
+            formatRetry is null
+                ? [] : await order.FindWarningsAsync(client, formatRetry, cancellationToken).ConfigureAwait(false))
+        {
+            warn(warning);
+        }
+
+        foreach (QueueJob[] jobs in order.ListFollowUps())
+        {
+            yield return jobs;
+        }
+    }
 
     /// <summary>Keeps the follow-ups, and returns the other jobs.</summary>
     public QueueJob[] DeferFollowUps(IReadOnlyList<QueueJob> jobs)

@@ -122,7 +122,8 @@ internal sealed class RunJobs(WiberClient client, JobFilter filter)
         }
     }
 
-    private static IEnumerable<QueueJob[]> SplitByQueue(IEnumerable<QueueJob> jobs) =>
+    /// <summary>Groups jobs by queue, with those that wait for a run first.</summary>
+    public static IEnumerable<QueueJob[]> SplitByQueue(IEnumerable<QueueJob> jobs) =>
         jobs.GroupBy(job => (job.Queue, Waits: job.WaitsFor is not null))
             .OrderByDescending(group => group.Key.Waits)
             .Select(group => group.ToArray());

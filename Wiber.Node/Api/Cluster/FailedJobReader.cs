@@ -23,6 +23,7 @@ internal sealed class FailedJobReader(MessageBroker broker, ReplicaLoop loop, Cl
     private const int CachedNamesMax = 1_000;
 
     private readonly DeadRunScan _runs = new(broker);
+    private readonly DeadCauseScan _causes = new(broker, clocks);
 
     /// <summary>The status is polled, and a name requires the job's message.</summary>
     private readonly ConcurrentDictionary<JobId, string> _names = new();
@@ -30,6 +31,24 @@ internal sealed class FailedJobReader(MessageBroker broker, ReplicaLoop loop, Cl
     private bool IsLeader => loop.Status.Role == Role.Leader;
 
     public DeadRun[] ListDeadRuns() => IsLeader ? _runs.Advance() : [];
+
+    /// <summary>The largest causes of each queue's dead jobs, if the caller may read all of its topics.</summary>
+    public Dictionary<string, JobCause[]> ListCauses(IEnumerable<QueueFailures> queues, Caller caller)
+    {
+        bool MayRead(string queue) => broker.Jobs.TryFindJobs(queue, jobs => jobs.ListTopics(), out int[] topics)
+            && topics.Select(broker.FindTopicName).OfType<string>().All(topic => caller.May(ClientAction.ReadTopic, topic));
+
+        try
+        {
+            return _causes.Advance(
+                queues.Where(each => IsLeader && each.Dead.Count > 0).ToDictionary(each => each.Queue, each => each.Dead))
+                .Where(each => MayRead(each.Key)).ToDictionary();
+        }
+        catch (Exception error) when (error is StorageException or IOException)
+        {
+            return [];
+        }
+    }
 
     /// <summary>A job's name and error can quote its message, so they require the right to read.</summary>
     public WorkProblem Describe(WorkProblem problem, FoundJob job, Caller caller)
@@ -53,9 +72,7 @@ internal sealed class FailedJobReader(MessageBroker broker, ReplicaLoop loop, Cl
 
         try
         {
-            return _names.GetOrAdd(job.Id, id => JobNames.Of(
-                new JobReader(broker, clocks, progress, caller, queue).FindMessage(topic, job)?.Id,
-                new JobRange { Topic = topic, Partition = id.Partition.Partition, Offset = id.Offset }));
+            return _names.GetOrAdd(job.Id, _ => new JobReader(broker, clocks, progress, caller, queue).FindName(topic, job));
         }
         catch (Exception error) when (error is StorageException or IOException)
         {

@@ -17,16 +17,21 @@ internal sealed class WorkProblemReader(
 {
     public WorkProblem[] List(int perKindMax)
     {
-        QueueFailures[] queues = Array.FindAll(broker.Jobs.ListFailing(), each => MaySee(each.Queue));
+        QueueFailures[] all = broker.Jobs.ListFailing();
+        QueueFailures[] queues = Array.FindAll(all, each => MaySee(each.Queue));
+        Dictionary<string, JobCause[]> causes = failedJobs.ListCauses(all, caller);
         Dictionary<string, FailedJobs> dead = queues.Where(each => each.Dead.Count > 0).ToDictionary(each => each.Queue, each => each.Dead);
         IEnumerable<WorkProblem>[] kinds =
         [
-            queues.Where(each => each.Dead.Count > 0).Select(each => Describe(WorkProblem.DeadJobs, each.Queue, each.Dead)),
+            queues.Where(each => each.Dead.Count > 0).Select(
+                each => Describe(
+                    WorkProblem.DeadJobs, each.Queue, each.Dead) with { Causes = causes.GetValueOrDefault(each.Queue) }),
             from run in dead.Count > 0 ? failedJobs.ListDeadRuns() : []
             let topic = run.Schedule.Definition.Topic
             where dead.ContainsKey(run.Queue) && caller.May(ClientAction.DescribeTopic, topic)
             select Describe(WorkProblem.DeadRun, run.Queue, dead[run.Queue] with { Latest = run.Job }) with
             {
+                Causes = causes.GetValueOrDefault(run.Queue),
                 Schedule = run.Schedule.Name,
                 Run = caller.May(ClientAction.ReadTopic, topic) ? run.Id : null,
             },

@@ -39,16 +39,23 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
             ? new JobId(new TopicPartition(topic, partition), offset)
         : throw NotCursor(text);
 
+    public static string ToCursor(JobId id) =>
+        string.Create(CultureInfo.InvariantCulture, $"{id.Partition.Topic}:{id.Partition.Partition}:{id.Offset}");
+
     public static ProblemException NotCursor(string text) =>
         new(GroupProblems.Invalid($"\"{text}\" is not a cursor; set \"after\" to the field \"next\" of the previous page"));
 
     public JobPage List(JobId first, int limit)
     {
+        reader.RequireReadableTopic();
+        if (query.SelectsFailures)
+        {
+            return ListFailed(first, limit);
+        }
+
         var jobs = new List<QueueJob>();
         var listed = new HashSet<JobId>();
-        int[] numbers = reader.Read(queue => queue.ListTopics());
-        RequireReadableTopic(numbers);
-        foreach (int number in numbers.Where(number => number >= first.Partition.Topic))
+        foreach (int number in reader.Read(queue => queue.ListTopics()).Where(number => number >= first.Partition.Topic))
         {
             if (broker.FindTopicName(number) is not { } topic || !caller.May(ClientAction.ReadTopic, topic))
             {
@@ -60,8 +67,7 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
             {
                 if (jobs.Count == limit || _budget-- <= 0 || reader.IsSpent)
                 {
-                    string next = string.Create(CultureInfo.InvariantCulture, $"{number}:{id.Partition.Partition}:{id.Offset}");
-                    return new JobPage { Jobs = jobs, Next = next };
+                    return new JobPage { Jobs = jobs, Next = ToCursor(id) };
                 }
 
                 // The copy of a job that was sent back is a candidate itself, except that only the original has the id.
@@ -76,15 +82,24 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
         return new JobPage { Jobs = jobs };
     }
 
-    /// <summary>An empty page would suggest an idle queue. The error names only a topic that the caller may see.</summary>
-    private void RequireReadableTopic(int[] numbers)
+    private JobPage ListFailed(JobId first, int limit)
     {
-        string[] topics = [.. numbers.Select(broker.FindTopicName).OfType<string>()];
-        if (!topics.Any(topic => caller.May(ClientAction.ReadTopic, topic))
-            && topics.FirstOrDefault(topic => caller.May(ClientAction.DescribeTopic, topic)) is { } visible)
+        var jobs = new List<QueueJob>();
+        foreach ((int count, (string topic, FoundJob job)) in new FailedJobScan(broker, caller, reader.Queue).List(
+            first, query.Status).Index())
         {
-            caller.Require(ClientAction.ReadTopic, visible);
+            if (jobs.Count == limit || count == FailedJobScan.JobsPerRequest || reader.IsSpent)
+            {
+                return new JobPage { Jobs = jobs, Next = ToCursor(job.Id) };
+            }
+
+            if (query.MatchesFailure(reader, topic, job))
+            {
+                jobs.Add(reader.Describe(topic, job));
+            }
         }
+
+        return new JobPage { Jobs = jobs };
     }
 
     private bool Matches(string topic, JobId candidate, FoundJob job)

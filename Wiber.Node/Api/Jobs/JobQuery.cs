@@ -1,3 +1,4 @@
+using System.Text;
 using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
@@ -16,6 +17,7 @@ namespace Wiber.Node.Api.Jobs;
 internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
 {
     private const int LimitDefault = 100;
+    private const int TextCharsMax = JobError.CharsMax;
 
     /// <summary>The id of a run, or any other prefix of ids.</summary>
     public string? Run { get; private init; }
@@ -25,6 +27,18 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
 
     /// <summary>No selected job was published at or after this timestamp.</summary>
     public long? UntilUs { get; private init; }
+
+    /// <summary>A part of the reason of each selected job's error.</summary>
+    public string? Error { get; private init; }
+
+    /// <summary>The id of the cause of each selected job's error.</summary>
+    public string? Cause { get; private init; }
+
+    /// <summary>No selected job has failed after this timestamp.</summary>
+    public long? AsOfUs { get; init; }
+
+    /// <summary>Whether only dead and retrying jobs can match, so that <see cref="MatchesFailure"/> decides.</summary>
+    public bool SelectsFailures => Error is not null || Cause is not null || AsOfUs is not null;
 
     private ShownPeriod? Period { get; init; }
 
@@ -38,6 +52,13 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
     public static int ParseLimit(HttpRequest request) =>
         (int)(Query.Number(request, "limit", 1, WiberClient.JobsPerRequest) ?? LimitDefault);
 
+    /// <exception cref="ProblemException">The text is too long.</exception>
+    public static string? ParseText(HttpRequest request, string name) =>
+        Query.Text(request, name) is var text && text?.Length > TextCharsMax
+        ? throw new ProblemException(
+            Problem.InvalidArgument($"{name} has {text.Length} characters, but the limit is {TextCharsMax}"))
+        : text;
+
     /// <exception cref="ProblemException">A parameter is not valid.</exception>
     public static JobQuery Parse(HttpRequest request, ScheduleTable schedules, ClockSynchronizer clocks, RunReader runs)
     {
@@ -50,10 +71,38 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
             SinceUs = period.SinceUs is { } since ? clocks.FindTimestamp(new CalendarTime(since)).Us : null,
             UntilUs = period.UntilUs is { } until ? clocks.FindLastTimestamp(new CalendarTime(until)).Us : null,
             Period = period,
-        };
+            Error = ParseText(request, "error"),
+            Cause = ParseText(request, "cause"),
+            AsOfUs = Query.Number(request, "asOf", 0, long.MaxValue),
+        }.Validate();
         return Query.Text(request, "run") is not { } run ? query
             : run.Contains('/', StringComparison.Ordinal) ? query with { Run = runs.Find(run)?.Id ?? run }
             : query.WithRun(run, schedules, Caller.Of(request), runs);
+    }
+
+    /// <exception cref="ProblemException">The conditions can match no job.</exception>
+    public JobQuery Validate() =>
+        SelectsFailures && Status is { } status && !FailedJobScan.Includes(status) ? throw new ProblemException(
+            Problem.InvalidArgument($"errors and causes select dead or retrying jobs, so the state cannot be {status.ToName()}"))
+        : Cause is not null && !ErrorCause.IsId(Cause) ? throw new ProblemException(Problem.InvalidArgument(
+            $"\"{Cause}\" is not the ID of a cause, which has {ErrorCause.IdChars} hexadecimal digits; select a text by the error instead"))
+        : this;
+
+    /// <summary>Whether a job from a <see cref="FailedJobScan"/> is selected. It reads the message only if a condition needs it.</summary>
+    public bool MatchesFailure(JobReader reader, string topic, FoundJob job)
+    {
+        JobState state = job.State!.Value;
+        JobMessage? FindMessage() => reader.FindMessage(topic, job);
+
+        return FailedJobScan.Includes(job.Status) && job.Status == (Status ?? job.Status)
+            && !(state.FailedUs > AsOfUs) && !(state.FailedUs < SinceUs)
+            && (Error is null || ErrorCause.Mentions(state.Details.StoredError, Error))
+            && (Cause is null || ErrorCause.Of(state.Details.StoredError).Id == Cause)
+            && (Run is null || reader.Runs.Contains(Run, reader.Queue, job.Id) || HasPrefix(FindMessage())
+                || ParentJob.NameOf(reader.Queue, FindMessage()?.Id) == Run)
+            && ((Period?.SinceUs ?? Period?.UntilUs) is null || IsInPeriod(job, FindMessage()))
+            && (Key is null || FindMessage()?.Key?.AsSpan().SequenceEqual(Key) == true)
+            && (Id is null || FindMessage()?.Id == Encoding.UTF8.GetString(Id));
     }
 
     public bool IsInPeriod(FoundJob job, JobMessage? message)

@@ -29,7 +29,7 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
     private const int LongPreviewBytes = 4 << 10;
 
     /// <summary>A page ends at this amount of read messages. At twice the amount, given jobs are described without them.</summary>
-    private const long ReadBytesMax = 64 << 20;
+    public const long ReadBytesMax = 64 << 20;
 
     private readonly Dictionary<JobId, JobMessage?> _messages = [];
     private readonly AttemptReader _attempts = new(broker, caller, queue);
@@ -47,15 +47,34 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
 
     public DateTimeOffset Now => clocks.ToCalendar(clocks.Timestamp).Date;
 
-    public bool IsSpent => _readBytes + _attempts.ReadBytes >= ReadBytesMax;
+    public long ReadBytes => _readBytes + _attempts.ReadBytes;
 
-    private bool CanRead => _readBytes + _attempts.ReadBytes < 2 * ReadBytesMax;
+    public bool IsSpent => ReadBytes >= ReadBytesMax;
+
+    private bool CanRead => ReadBytes < 2 * ReadBytesMax;
 
     /// <exception cref="ProblemException">There is no such queue.</exception>
     public T Read<T>(Func<JobFinder, T> find) => broker.Jobs.TryFindJobs(queue, find, out T result)
         ? result
         : throw new ProblemException(
             GroupProblems.Of(broker.Groups.HasGroup(queue) ? GroupStatus.NotQueue : GroupStatus.UnknownGroup, queue));
+
+    /// <summary>An empty page would suggest an idle queue. The error names only a topic that the caller may see.</summary>
+    /// <exception cref="ProblemException">There is no such queue, or the caller may read none of its topics.</exception>
+    public void RequireReadableTopic()
+    {
+        string[] topics = [.. Read(jobs => jobs.ListTopics()).Select(broker.FindTopicName).OfType<string>()];
+        if (!topics.Any(topic => caller.May(ClientAction.ReadTopic, topic))
+            && topics.FirstOrDefault(topic => caller.May(ClientAction.DescribeTopic, topic)) is { } visible)
+        {
+            caller.Require(ClientAction.ReadTopic, visible);
+        }
+    }
+
+    /// <summary>The name of a job for people.</summary>
+    public string FindName(string topic, FoundJob job) => JobNames.Of(
+        FindMessage(topic, job)?.Id,
+            new JobRange { Topic = topic, Partition = job.Id.Partition.Partition, Offset = job.Id.Offset });
 
     /// <summary>Finds a job in a topic that the caller may read.</summary>
     public FoundJob Find(string topic, JobId id)

@@ -31,7 +31,7 @@ internal sealed class JobsEndpoint(
     public async Task HandleListAsync(HttpContext context)
     {
         HttpRequest request = context.Request;
-        Query.AllowOnly(request, "state", "key", "id", "run", "since", "until", "after", "limit");
+        Query.AllowOnly(request, "state", "key", "id", "run", "since", "until", "error", "cause", "asOf", "after", "limit");
         JobId from = JobLister.ParseCursor(Query.Text(request, "after"));
         int limit = JobQuery.ParseLimit(request);
         JobReader reader = await OpenAsync(context);

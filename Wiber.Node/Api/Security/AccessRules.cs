@@ -21,6 +21,8 @@ internal static class AccessRules
             "GET /v1/transactions",
             "GET /v1/schedules",
             "GET /v1/jobs",
+            "GET /v1/jobs/causes",
+            "GET /v1/jobs/search",
             "GET /v1/queue-history",
             "GET /v1/ordering",
             "GET /v1/nodes",

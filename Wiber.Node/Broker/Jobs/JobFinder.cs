@@ -62,6 +62,16 @@ internal sealed class JobFinder(ConsumerGroup group, JobQueue queue)
     public JobId[] ListInState(JobId from, int partitionCount, JobStatus status, int count) =>
         [.. ListInState(from, partitionCount, status).Take(count)];
 
+    /// <summary>
+    /// The next jobs of a partition that can be dead, retrying, or with null either. It includes those that it passes.
+    /// </summary>
+    public JobSpan[] ListFailed(JobId from, JobStatus? status, int count) =>
+    [
+        .. queue.List(from, status == JobStatus.Dead ? [JobList.Dead] : status is null
+            ? [JobList.Retrying, JobList.Dead] : [JobList.Retrying])
+            .Take(count),
+    ];
+
     public static JobStatus StatusOf(JobPhase phase) => phase switch
     {
         JobPhase.Waiting or JobPhase.Blocked or JobPhase.Unscanned => JobStatus.Waiting,

@@ -57,14 +57,12 @@ internal sealed record JobNote
     public JobId? Record { get; init; }
 
     /// <summary>The error for users, or empty. It includes a crash that did not count as an attempt.</summary>
-    public string LastError
-    {
-        get
-        {
-            string[] parts = [LetterError, Crashes > 0 && Error != CrashError ? WorkerLostError : "", Error];
-            return string.Join('\n', parts.Where(part => part.Length > 0)).Replace(JobFailure.DetailSeparator, "\n", StringComparison.Ordinal);
-        }
-    }
+    public string LastError => StoredError.Replace(JobFailure.DetailSeparator, "\n", StringComparison.Ordinal);
+
+    /// <summary><see cref="LastError"/> with the separator that ends its reason.</summary>
+    public string StoredError => LetterError.Length == 0 && Crashes == 0 ? Error : string.Join(
+        '\n', ((string[])[LetterError, Crashes > 0 && Error != CrashError ? WorkerLostError : "", Error]).Where(
+            part => part.Length > 0));
 
     public int ErrorChars => Error.Length + LetterError.Length;
 

@@ -19,6 +19,8 @@ internal static class CommandTexts
         MonitorCommand.Publish => Text(state.Cluster, "wiber send TOPIC TEXT", "Send-WiberMessage TOPIC TEXT"),
         MonitorCommand.BrowseTopics => Topics(state.Cluster),
         MonitorCommand.BrowseQueues => Text(state.Cluster, "wiber queue list", "Get-WiberQueue"),
+        MonitorCommand.BrowseCauses => Text(state.Cluster, "wiber jobs --by-error", "Get-WiberJob -ByError"),
+        MonitorCommand.FindJob => Text(state.Cluster, "wiber jobs --search TEXT", "Get-WiberJob -Search TEXT"),
         MonitorCommand.BrowseGroups => Groups(state.Cluster),
         MonitorCommand.ShowProblems => Text(state.Cluster, "wiber doctor", "Test-WiberCluster"),
         MonitorCommand.BrowseSchedules => Text(state.Cluster, "wiber schedule", "Get-WiberSchedule"),
@@ -61,7 +63,16 @@ internal static class CommandTexts
             $"{cmdlet}-WiberJob {ShellQuote.PowerShell(job.Queue)} {ShellQuote.PowerShell(JobNames.Of(job))}");
     }
 
-    public static CommandText Jobs(ClusterFacts cluster, string? queue, JobFilter filter)
+    public static CommandText Steer(ClusterFacts cluster, MonitorCommand command, JobCause cause, string? run)
+    {
+        (string verb, string cmdlet) = command == MonitorCommand.CancelJob ? ("cancel", "Stop") : ("retry", "Restart");
+        CommandText list = Jobs(cluster, cause.Queue, new JobFilter { Run = run, Cause = cause.Id });
+        return list with { Shell = $"wiber jobs {verb}{list.Shell["wiber jobs".Length..]}", Cmdlet =
+            $"{list.Cmdlet} | {cmdlet}-WiberJob" };
+    }
+
+    public static CommandText Jobs(
+        ClusterFacts cluster, string? queue, JobFilter filter, string option = "", string parameter = "")
     {
         static string? ToText(DateTimeOffset? time) => time is { } value ? TimestampConverter.ToText(value) : null;
 
@@ -69,14 +80,16 @@ internal static class CommandTexts
         [
             ("state", "State", filter.State), ("key", "Key", filter.Key), ("id", "Id", filter.Id), ("run", "Run", filter.Run),
             ("since", "After", ToText(filter.Since)), ("until", "Before", ToText(filter.Until)),
+            ("error", "ErrorText", filter.Error), ("cause", "Cause", filter.Cause),
         ];
         conditions = [.. conditions.Where(each => each.Value is not null)];
         return Text(
             cluster,
             (queue is null ? "wiber jobs" : $"wiber jobs {ShellQuote.Sh(queue)}")
-                + string.Concat(conditions.Select(each => $" --{each.Option} {ShellQuote.Sh(each.Value!)}")),
+                + string.Concat(conditions.Select(each => $" --{each.Option} {ShellQuote.Sh(each.Value!)}")) + option,
             (queue is null ? "Get-WiberJob" : $"Get-WiberJob {ShellQuote.PowerShell(queue)}")
-                + string.Concat(conditions.Select(each => $" -{each.Parameter} {ShellQuote.PowerShell(each.Value!)}")));
+                + string.Concat(
+                    conditions.Select(each => $" -{each.Parameter} {ShellQuote.PowerShell(each.Value!)}")) + parameter);
     }
 
     /// <summary>A command whose only argument is a name.</summary>

@@ -23,7 +23,16 @@ internal abstract record Effect
     public sealed record SteerJob(MonitorCommand Command, QueueJob Job) : Effect;
 
     /// <summary>Loads a page of jobs. With a text, it searches the following pages for the jobs that contain it.</summary>
-    public sealed record LoadJobs(int Request, string? Queue, JobFilter Filter, string? After, string Text = "") : Effect;
+    public sealed record LoadJobs(int Request, string? Queue, JobFilter Filter, string? After, string Text = "") : Effect
+    {
+        /// <summary>The text by which the leader finds the jobs in all queues, or null.</summary>
+        public string? Wanted { get; init; }
+    }
+
+    public sealed record LoadCauses(int Request, string? Queue, string? Run) : Effect;
+
+    /// <summary>Cancels or retries the jobs that were counted for a cause, which the filter selects.</summary>
+    public sealed record SteerCause(MonitorCommand Command, JobCause Cause, JobFilter Filter) : Effect;
 
     public sealed record LoadJob(int Request, QueueJob Job) : Effect;
 

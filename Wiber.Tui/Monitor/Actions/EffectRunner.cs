@@ -56,6 +56,14 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
             case Effect.SteerJob job:
                 Start(token => ActAsync(null, () => JobEffects.SteerAsync(client, job, token), token));
                 break;
+            case Effect.SteerCause cause:
+                Start(token => ActAsync(
+                    null, () =>
+                        JobEffects.SteerAsync(client, cause, async told => await queue.PostAsync(told, token), token), token));
+                break;
+            case Effect.LoadCauses load:
+                Start(token => LoadAsync(load.Request, () => JobEffects.LoadCausesAsync(client, load, token), token));
+                break;
             case Effect.LoadJobs load:
                 Start(token => LoadAsync(load.Request, () => JobEffects.LoadAsync(client, load, token), token));
                 break;

@@ -2,6 +2,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;
@@ -21,6 +22,14 @@ internal static class JobEffects
 
     public static async Task<MonitorEvent> LoadAsync(WiberClient client, Effect.LoadJobs load, CancellationToken cancellationToken)
     {
+        if (load.Wanted is { } text)
+        {
+            JobPage found = await client.SearchJobPagesAsync(text, load.After, PageSize, RequestsMax, cancellationToken);
+            return new MonitorEvent.JobsLoaded(
+                load.Request, null, new JobPage { Jobs =
+                    [.. found.Jobs.Where(job => JobsPage.Contains(job, null, load.Text))], Next = found.Next });
+        }
+
         GroupDescription? queue = load.Queue is null ? null : await client.GetGroupAsync(load.Queue, cancellationToken);
         (int limit, int wanted) = load.Text.Length == 0 ? (PageSize, 1) : (SearchPageSize, PageSize);
         var jobs = new List<QueueJob>();
@@ -63,6 +72,33 @@ internal static class JobEffects
             var gap = new JobLine { Kind = JobLine.Gap, Text = $"cannot read the output: {error.Message}" };
             await events.PostAsync(new MonitorEvent.LinesArrived(follow, new JobLinePage { Job = follow.Job, Lines = [gap] }), either.Token);
         }
+    }
+
+    public static async Task<MonitorEvent> LoadCausesAsync(
+        WiberClient client, Effect.LoadCauses load, CancellationToken cancellationToken) =>
+        new MonitorEvent.CausesLoaded(
+            load.Request, await client.GetJobCausesAsync(load.Queue, new JobFilter { Run = load.Run }, cancellationToken));
+
+    /// <summary>Reports the progress after each page of jobs, and returns the result.</summary>
+    /// <exception cref="WiberApiException">A request failed, or a job was not changed.</exception>
+    public static async Task<string> SteerAsync(
+        WiberClient client, Effect.SteerCause steer, Func<MonitorEvent, Task> tell, CancellationToken cancellationToken)
+    {
+        (bool cancels, long total) = (steer.Command == MonitorCommand.CancelJob, steer.Cause.Count);
+        string Describe(long count) => $"{(cancels ? "cancelled" : "retried")} {count} of {total} jobs";
+
+        var change = new JobChange(client)
+        {
+            FormatRetry = JobChangeVerbs.FormatRetry,
+            Progress = count => count < total ? tell(new MonitorEvent.Told(Describe(count), Tone.Plain)) : Task.CompletedTask,
+        };
+        var pages =
+            client.ListJobsAsync(steer.Cause.Queue, steer.Filter, long.MaxValue, cancellationToken).Where(page => page.Count > 0);
+        long changed =
+            await (cancels ? change.CancelAsync(pages, cancellationToken) : change.RetryAsync(pages, cancellationToken));
+        string result = string.Join("; ", change.Warnings.Prepend(Describe(changed)));
+        return changed >= total ? result : throw new WiberApiException(
+            "invalid_argument", null, $"{result}; {change.FirstError ?? "the others changed after they were counted"}");
     }
 
     /// <summary>Reports the resulting state, and the name of the copy if a dead job without an ID was sent back.</summary>

@@ -85,6 +85,8 @@ internal abstract record MonitorEvent
         public IReadOnlyList<QueueHour> History { get; init; } = [];
     }
 
+    public sealed record CausesLoaded(int Request, JobCauseList Causes) : Response(Request);
+
     public sealed record JobLoaded(int Request, QueueJob Job) : Response(Request);
 
     public sealed record LinesArrived(Effect.FollowJob Request, JobLinePage Page) : MonitorEvent;

@@ -54,6 +54,9 @@ internal enum KeyScope
     /// <summary>A <see cref="List"/> that omits the topics or letters of queues until they are requested.</summary>
     Folded = 32768,
 
+    /// <summary>A <see cref="List"/> of the causes of failed jobs.</summary>
+    Causes = 1 << 20,
+
     /// <summary>Wherever characters are text instead of commands.</summary>
     Input = Line | Form | Commands,
 
@@ -114,6 +117,8 @@ internal static class KeyTable
 
         new(Cluster, KeyScope.Anywhere, MonitorCommand.ShowProblems, "Problems", "list problems and their remedies", "problems", '!'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseQueues, "Queues", "list queues and their jobs", "queues", 'Q'),
+        new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseCauses, "Causes", "count failed jobs by their errors", null, 'E'),
+        new(Cluster, KeyScope.Anywhere, MonitorCommand.FindJob, "Find job", "find a job by its ID, key or error", null, 'F'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseTopics, "Topics", "list topics and their messages", "topics", 't'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseGroups, "Groups", "list consumer groups and their lag", "groups", 'g'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseDeadLetters, "Dead letters", "list dead letters", "dead", 'l'),
@@ -136,8 +141,10 @@ internal static class KeyTable
 
         new(Lists, KeyScope.Queues | KeyScope.Schedules | KeyScope.Problems, MonitorCommand.BrowseJobs, null,
             "list jobs, or a schedule's runs", "jobs", 'J'),
-        new(Lists, KeyScope.Jobs, MonitorCommand.CancelJob, null, "cancel the selected job", "cancel", 'x'),
-        new(Lists, KeyScope.Jobs, MonitorCommand.RetryJob, null, "retry the selected job now", "retry", 'r'),
+        new(Lists, KeyScope.Jobs | KeyScope.Causes, MonitorCommand.CancelJob, null, "cancel the selected job or cause", "cancel",
+            'x'),
+        new(Lists, KeyScope.Jobs | KeyScope.Causes, MonitorCommand.RetryJob, null, "retry the selected job or cause now", "retry",
+            'r'),
         new(Lists, KeyScope.Jobs, MonitorCommand.NextJobState, null, "list the jobs of the next state", "state", KeyCode.Tab),
         new(Lists, KeyScope.Jobs, MonitorCommand.PreviousJobState, null, "list the jobs of the previous state", null, KeyCode.BackTab),
         new(Lists, KeyScope.Jobs, MonitorCommand.NextJobs, null, "show the next page of jobs", null, 'n'),

@@ -30,8 +30,8 @@ internal sealed class MonitorAdvice : IClusterAdvice
     string IClusterAdvice.ListJobs(string queue) => KeyOf(MonitorCommand.BrowseJobs);
 
     string IClusterAdvice.HandleDeadJobs(string queue) =>
-        $"Press `{KeyOf(MonitorCommand.BrowseJobs)}` for the jobs. Fix the cause and retry a job with `{KeyOf(MonitorCommand.RetryJob)}`, "
-        + $"or give up with `{KeyOf(MonitorCommand.CancelJob)}`.";
+        $"Press `{KeyOf(MonitorCommand.BrowseCauses)}` for the causes, or `{KeyOf(MonitorCommand.BrowseJobs)}` for the jobs. "
+        + $"Fix a cause and retry its jobs with `{KeyOf(MonitorCommand.RetryJob)}`, or give up with `{KeyOf(MonitorCommand.CancelJob)}`.";
 
     string IClusterAdvice.DescribeGroup(string group) => KeyOf(MonitorCommand.BrowseGroups);
 

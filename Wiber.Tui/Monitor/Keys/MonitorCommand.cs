@@ -36,6 +36,8 @@ internal enum MonitorCommand
     BrowseDeadLetters,
     ShowProblems,
     ShowEvents,
+    BrowseCauses,
+    FindJob,
     ScrollUp,
     ScrollDown,
     PageUp,

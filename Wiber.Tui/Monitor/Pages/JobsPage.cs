@@ -14,6 +14,15 @@ internal sealed record JobsPage(string? QueueName) : FilterablePage(KeyScope.Lis
     /// <summary>The run whose jobs are listed in all queues, if there is no <see cref="QueueName"/>.</summary>
     public string? Run { get; init; }
 
+    /// <summary>The text by which jobs are found in all queues, if there is neither a queue nor a run.</summary>
+    public string? Wanted { get; init; }
+
+    /// <summary>The cause whose jobs are listed, or null.</summary>
+    public JobCause? Cause { get; init; }
+
+    /// <summary>The conditions of that cause.</summary>
+    public JobFilter Selection { get; init; }
+
     /// <summary>Null until it is loaded, and for a run.</summary>
     public GroupDescription? Queue { get; init; }
 
@@ -33,7 +42,8 @@ internal sealed record JobsPage(string? QueueName) : FilterablePage(KeyScope.Lis
     /// <summary>The request in flight.</summary>
     public int? Pending { get; init; }
 
-    public bool IsSearch => Run is null && ToFilter(DateTimeOffset.UnixEpoch) != new JobFilter { State = State?.ToName() };
+    public bool IsSearch =>
+        (Run ?? Wanted ?? Cause?.Id) is null && ToFilter(DateTimeOffset.UnixEpoch) != new JobFilter { State = State?.ToName() };
 
     public IReadOnlyList<QueueJob> Rows => Sort(
         Loaded.Jobs.Where(job => IsSearch || Filter == Searched || Contains(job, Queue, Filter)),
@@ -46,10 +56,13 @@ internal sealed record JobsPage(string? QueueName) : FilterablePage(KeyScope.Lis
     public override string EmptyText =>
         Filter != Searched ? "Enter searches all pages."
         : Loaded.Next is not null ? "No job matches so far. n continues the search."
+        : Filter.Length == 0 && (Wanted ?? Cause?.Id) is not null ? "No job matches."
         : base.EmptyText;
 
     protected override string Name =>
-        (Run is null ? $"Queue {QueueName}{(Queue is null ? "" : $" ({Queue.DisplayState})")}" : $"Run {Run}")
+        Wanted is not null ? $"Jobs that match \"{Wanted}\""
+        : Cause is not null ? $"Queue {QueueName}: {JobError.Summarize(Cause.Text)}"
+        : (Run is null ? $"Queue {QueueName}{(Queue is null ? "" : $" ({Queue.DisplayState})")}" : $"Run {Run}")
             + $": {State?.ToName() ?? (IsSearch || Run is not null ? "all" : Filter.Length > 0 ? "matching" : "unfinished")} jobs";
 
     protected override string NoRowsText => "There are no such jobs. Tab selects another state.";
@@ -67,9 +80,11 @@ internal sealed record JobsPage(string? QueueName) : FilterablePage(KeyScope.Lis
     /// <summary>Returns the conditions that the leader evaluates. An age such as 12h counts back from <paramref name="now"/>.</summary>
     public JobFilter ToFilter(DateTimeOffset now) => Filter.Split('=', 2) switch
     {
+        _ when Cause is not null => Selection,
         _ when Run is not null => new JobFilter { Run = Run },
         ["key", var key] => new JobFilter { Key = key },
         ["id", var id] => new JobFilter { Id = id },
+        ["error", var text] => new JobFilter { Error = text },
         ["run", var run] => new JobFilter { Run = run },
         ["since", var time] => new JobFilter { Since = FilterOptions.ParseTime(time, now) },
         ["until", var time] => new JobFilter { Until = FilterOptions.ParseTime(time, now) },

@@ -132,6 +132,7 @@ internal enum LinePurpose
     SearchLog,
     FilterMessages,
     FilterList,
+    FindJob,
 }
 
 /// <summary>A line that is written below the logs.</summary>

@@ -48,6 +48,8 @@ internal static class BrowseReducer
                 return OpenTopic(state, opened.Rows[opened.Place].Topic, "");
             case JobsPage { Chosen: { } job } jobs:
                 return JobReducer.Follow(state.Open(new JobDetailPage(job, jobs.Queue, state.Zone)), job);
+            case CausesPage { Chosen: { } cause } causes:
+                return CauseReducer.OpenJobs(state, causes, cause);
             case RunsPage { Count: > 0 } runs:
                 ScheduleRun run = runs.Rows[runs.Place];
                 return run.Queue is null ? OpenTopic(state, run.Job.Topic, $"id={run.Id}") : JobReducer.OpenRun(state, run);
@@ -115,6 +117,8 @@ internal static class BrowseReducer
             _ when state.FinishedRequest != state.LatestRequest => state,
             TopicsPage => Ask(state, request => new Effect.LoadTopics(request)),
             GroupsPage or QueuesPage or GroupPage => LoadGroups(state),
+            CausesPage when isSlowDue => CauseReducer.Load(state),
+            JobsPage { Wanted: not null } or JobsPage { Cause: not null } when !isSlowDue => state,
             JobsPage jobs when jobs.Filter == jobs.Searched && (isSlowDue || jobs.IsSearch || jobs.Filter.Length == 0) => JobReducer.Refresh(state, jobs),
             JobDetailPage job => Ask(
                 state.Update<JobDetailPage>(page => page with { Request = state.LatestRequest + 1 }), request => new Effect.LoadJob(request, job.Job)),
@@ -142,6 +146,8 @@ internal static class BrowseReducer
             state.Update<SchedulesPage>(view => view.Show(loaded.Schedules, loaded.Own)).Update<RunsPage>(view => view.Show(loaded.Schedules)),
         MonitorEvent.DeadLettersLoaded loaded when loaded.Request == state.LatestRequest =>
             state.Update<DeadLettersPage>(view => view.Show(loaded.Letters, loaded.Own)),
+        MonitorEvent.CausesLoaded loaded when loaded.Request == state.LatestRequest =>
+            state.Update<CausesPage>(view => view.Show(loaded.Causes)),
         MonitorEvent.JobsLoaded loaded => JobReducer.Take(state, loaded),
         MonitorEvent.JobLoaded loaded => JobReducer.Take(state, loaded),
         MonitorEvent.MessagesLoaded loaded => Take(state, loaded),

@@ -23,6 +23,7 @@ internal static class EntryReducer
         {
             LinePurpose.FilterLogs => left with { LogFilter = given },
             LinePurpose.SearchLog => left with { LogSearch = given },
+            LinePurpose.FindJob => CauseReducer.Find(left, text.Trim()),
             LinePurpose.FilterList => left.Top is FilterablePage list ? BrowseReducer.Filter(left, list, text) : left,
             _ => left.Top is TopicPage topic ? BrowseReducer.Filter(left, topic, text.Trim()) : left,
         };

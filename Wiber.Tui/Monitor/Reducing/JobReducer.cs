@@ -27,17 +27,20 @@ internal static class JobReducer
             Open(state, new JobsPage(queue.Queue) { Queue = queue.Group, State = queue is { Group.Lag: 0, Dead: > 0 } ? JobStatus.Dead : null }),
         (MonitorCommand.BrowseJobs, SchedulesPage { Chosen: { } schedule }) => state.Open(new RunsPage(schedule)),
         (MonitorCommand.BrowseJobs, ProblemsPage) => OpenProblems(state),
-        (MonitorCommand.NextJobState, JobsPage jobs) => ShiftState(state, jobs, 1),
-        (MonitorCommand.PreviousJobState, JobsPage jobs) => ShiftState(state, jobs, States.Length - 1),
+        (MonitorCommand.NextJobState, JobsPage { Cause: null, Wanted: null } jobs) => ShiftState(state, jobs, 1),
+        (MonitorCommand.PreviousJobState, JobsPage { Cause: null, Wanted: null } jobs) =>
+            ShiftState(state, jobs, States.Length - 1),
         (MonitorCommand.NextJobs, JobsPage { Loaded.Next: { } next } jobs) => Show(state, jobs with { After = next }),
         (MonitorCommand.FirstJobs, JobsPage jobs) => Show(state, jobs with { After = null }),
         (MonitorCommand.CancelJob or MonitorCommand.RetryJob, JobsPage { Chosen: { } job }) => Ask(state, command, job),
+        (MonitorCommand.CancelJob or MonitorCommand.RetryJob, CausesPage { Chosen: { } cause } causes) =>
+            CauseReducer.Ask(state, command, causes, cause),
         _ => state,
     };
 
     /// <summary>Replaces the list, and loads its jobs. The old rows are dropped, so that no key can act on them.</summary>
     public static Step Show(MonitorState state, JobsPage jobs) => Refresh(
-        state with { LastCommand = CommandTexts.Jobs(state.Cluster, jobs.QueueName, jobs.ToFilter(state.Now)) },
+        state with { LastCommand = DescribeCommand(state, jobs) },
         jobs with { Loaded = new JobPage { Jobs = [] }, Searched = jobs.Filter, Selected = 0, IsLoading = true, Problem = null });
 
     public static Step Refresh(MonitorState state, JobsPage jobs)
@@ -45,7 +48,10 @@ internal static class JobReducer
         int request = state.LatestRequest + 1;
         return Step.Of(
             state.Update<JobsPage>(_ => jobs with { Pending = request }) with { LatestRequest = request },
-            new Effect.LoadJobs(request, jobs.QueueName, jobs.ToFilter(state.Now), jobs.After, jobs.IsSearch ? "" : jobs.Filter));
+            new Effect.LoadJobs(request, jobs.QueueName, jobs.ToFilter(state.Now), jobs.After, jobs.IsSearch ? "" : jobs.Filter)
+            {
+                Wanted = jobs.Wanted,
+            });
     }
 
     /// <summary>A problem opens the dead jobs before the counts are known. If there are none, the unfinished jobs have the cause.</summary>
@@ -84,7 +90,7 @@ internal static class JobReducer
         ? Open(state, new JobsPage(QueueName: null) { Run = run.Id })
         : Open(state, (JobsPage)new JobsPage(run.Queue).WithFilter($"run={run.Id}"));
 
-    private static Step Open(MonitorState state, JobsPage jobs) => Show(state.Open(jobs), jobs);
+    public static Step Open(MonitorState state, JobsPage jobs) => Show(state.Open(jobs), jobs);
 
     /// <summary>The page has no selection, so the user chooses among several queues in the list of queues.</summary>
     private static Step OpenProblems(MonitorState state) =>
@@ -92,6 +98,10 @@ internal static class JobReducer
             is [var queue]
             ? Open(state, new JobsPage(queue) { State = JobStatus.Dead })
             : BrowseReducer.Open(state, MonitorCommand.BrowseQueues);
+
+    private static CommandText DescribeCommand(MonitorState state, JobsPage jobs) => jobs.Wanted is { } text
+        ? CommandTexts.Named(state.Cluster, "jobs --search", "Get-WiberJob -Search", text)
+        : CommandTexts.Jobs(state.Cluster, jobs.QueueName, jobs.ToFilter(state.Now));
 
     private static Step ShiftState(MonitorState state, JobsPage jobs, int steps) =>
         Show(state, jobs with { State = States[(Array.IndexOf(States, jobs.State) + steps) % States.Length], After = null });

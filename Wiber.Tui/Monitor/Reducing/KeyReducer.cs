@@ -40,6 +40,8 @@ internal static class KeyReducer
         MonitorCommand.FocusPrevious => Focus(state, (state.Focus + state.Nodes.Length - 1) % state.Nodes.Length),
         >= MonitorCommand.KillNode and <= MonitorCommand.StopAll => SteerReducer.Ask(state, command),
         >= MonitorCommand.CancelJob and <= MonitorCommand.FirstJobs => JobReducer.Do(state, command),
+        MonitorCommand.BrowseCauses => CauseReducer.Open(state),
+        MonitorCommand.FindJob => state.Open(new LinePage(LinePurpose.FindJob, "")),
         MonitorCommand.Publish => state.Open(new PublishPage(BrowseReducer.FindSelectedTopic(state) ?? state.LastTopic)),
         >= MonitorCommand.PauseOrResume and <= MonitorCommand.SendBack => RowReducer.Do(state, command),
         >= MonitorCommand.BrowseTopics and <= MonitorCommand.ShowEvents => BrowseReducer.Open(state, command),

@@ -46,6 +46,11 @@ internal static class MonitorReducer
             ? state.With(id, node => node with { Activity = NodeActivity.None, SteeredAt = state.Now })
             : state;
         MonitorState told = idle.Tell(ended.IsFailure ? Tone.Bad : Tone.Plain, ended.Text);
-        return told.Top is DeadLettersPage ? BrowseReducer.LoadDeadLetters(told) : Step.Of(told, new Effect.PollNow());
+        return told.Top switch
+        {
+            DeadLettersPage => BrowseReducer.LoadDeadLetters(told),
+            CausesPage => CauseReducer.Load(told),
+            _ => Step.Of(told, new Effect.PollNow()),
+        };
     }
 }

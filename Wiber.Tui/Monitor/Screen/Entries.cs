@@ -71,6 +71,7 @@ internal sealed class LineEntry : Entry
                 LinePurpose.FilterLogs => "Filter logs:",
                 LinePurpose.SearchLog => "Search logs:",
                 LinePurpose.FilterList => "Filter:",
+                LinePurpose.FindJob => "Find a job (ID, key or error):",
                 _ => "Filter (text, sender=, recipient=, key=, id=):",
             },
             0,

@@ -50,6 +50,9 @@ internal static class ListRows
 
     private static readonly GridColumn[] RunJobColumns = [new("QUEUE", IsName: true), .. JobColumns];
 
+    private static readonly GridColumn[] Causes =
+        [new("JOBS", true), new("QUEUE", IsName: true), new("FIRST", true, 1), new("LATEST", true), new("CAUSE", Least: 32)];
+
     private static readonly GridColumn[] Runs =
     [
         new("TIME"), new("STATE"), new("DURATION", true), new("JOBS", true), new("DONE", true, 1), new("DEAD", true),
@@ -71,7 +74,9 @@ internal static class ListRows
         QueuesPage queues => Rows(Queues, queues.Rows, Queue),
         GroupsPage groups => Rows(Groups, groups.Rows, Group),
         GroupPage group => Rows(Partitions, group.Rows, partition => Partition(partition, group.MemberOf(partition))),
-        JobsPage { Run: not null } run => Rows(RunJobColumns, run.Rows, job => [new Cell(job.Queue), .. Job(job, run.WorkerOf(job), state.Now)]),
+        CausesPage causes => Rows(Causes, causes.Rows, cause => Cause(cause, state.Now)),
+        JobsPage { QueueName: null } run =>
+            Rows(RunJobColumns, run.Rows, job => [new Cell(job.Queue), .. Job(job, run.WorkerOf(job), state.Now)]),
         JobsPage jobs => Rows(JobColumns, jobs.Rows, job => Job(job, jobs.WorkerOf(job), state.Now)),
         SchedulesPage schedules => Rows(Schedules, schedules.Rows, schedule => Schedule(schedule, schedules.TargetOf(schedule), state.Now)),
         RunsPage runs => Rows(Runs, runs.Rows, run => SchedulesText.ToRow(run, runs.Zone, state.Now)),
@@ -99,6 +104,15 @@ internal static class ListRows
         new Cell(ShortText.Of(letter.Attempts)),
         new Cell(Short(ListedMessage.Of(letter.Message).Preview)),
         new Cell(ActionText.Line(letter.Reason)),
+    ];
+
+    private static Cell[] Cause(JobCause cause, DateTimeOffset now) =>
+    [
+        Cell.Of(cause.Count) with { Tone = Tone.Bad },
+        new Cell(ActionText.Line(cause.Queue)),
+        new Cell(ShortText.Of(Age.Since(cause.FirstFailedAt, now))),
+        new Cell(ShortText.Of(Age.Since(cause.LastFailedAt, now))),
+        new Cell(ActionText.Line(JobError.Summarize(cause.Text))),
     ];
 
     private static Cell[] Job(QueueJob job, string? worker, DateTimeOffset now) =>

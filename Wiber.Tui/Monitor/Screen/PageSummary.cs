@@ -1,6 +1,7 @@
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
 using Wiber.Tui.Formatting;
+using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Pages;
 
 namespace Wiber.Tui.Monitor.Screen;
@@ -15,6 +16,9 @@ internal static class PageSummary
         IEnumerable<string> lines = page switch
         {
             GroupPage group => [.. Counts(group.Group, now), DescribeOldest(group, now)],
+            JobsPage { Wanted: not null, Loaded.Next: not null } => ["not every job has been searched yet; n continues"],
+            CausesPage { Chosen: { } cause } =>
+                [ActionText.Line($"latest: {cause.Job}{(cause.Location is null ? "" : $", at {cause.Location}")}")],
             JobsPage { Queue: { } queue } => Counts(queue, now),
             JobsPage { Loaded.Run: { } run } => [$"{run.State} after {ShortText.Of(run.Measure(now))}: {run}"],
             _ => [],

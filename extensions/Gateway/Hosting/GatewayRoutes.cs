@@ -33,6 +33,9 @@ internal sealed class GatewayRoutes(WebApplication app, GatewayScope admins, ILo
         // Only for the dashboard, and not part of the API.
         Get("/live", scope => scope.Live.HandleAsync);
         Get("/live/jobs", scope => new JobsEndpoint(scope.Gateway).HandleRunAsync);
+        Post("/live/jobs/{action}", scope => new JobChangeEndpoint(scope.Gateway).HandleAsync);
+        Get("/live/causes", scope => new JobsEndpoint(scope.Gateway).HandleCausesAsync);
+        Get("/live/search", scope => new JobsEndpoint(scope.Gateway).HandleSearchAsync);
         Get("/live/schedules", scope => scope.Schedules.HandleAsync);
         Get("/live/groups/{group}", scope => scope.Hub.Groups.HandleGroupAsync);
         Get("/live/groups/{group}/jobs", scope => new JobsEndpoint(scope.Gateway).HandleListAsync);

@@ -12,23 +12,56 @@ namespace Wiber.Gateway.Live;
 internal sealed class JobsEndpoint(GatewayContext gateway)
 {
     private const int PageSize = 50;
+    private const int CausesMax = 20;
+    private const int SearchRequestsMax = 4;
     private const int JobBytesMax = 16 * 1024;
+
+    public static JobFilter ReadFilter(IQueryCollection query) => new()
+    {
+        State = query["state"],
+        Key = query["key"],
+        Id = query["id"],
+        Run = query["run"],
+        Since = ReadTime(query, "since"),
+        Until = ReadTime(query, "until"),
+        Error = query["error"],
+        Cause = query["cause"],
+        AsOf = (string?)query["asOf"] is not { } text ? null
+            : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long asOf) ? asOf
+            : throw new ProblemException(GatewayProblem.Invalid("asOf must be a number from a count of causes")),
+    };
+
+    /// <summary><c>GET /live/causes</c>: the largest causes, with the filters of the node's route.</summary>
+    public async Task HandleCausesAsync(HttpContext context)
+    {
+        IQueryCollection query = context.Request.Query;
+        JobCauseList list = await gateway.Client.GetJobCausesAsync(query["queue"], ReadFilter(query), context.RequestAborted);
+        JobCause[] shown =
+            [.. list.Causes.Take(CausesMax).Select(cause => cause with { Text = JobError.Summarize(cause.Text), Error = null })];
+        await JsonAnswer.WriteAsync(
+            context, new CausesView(shown, list.Causes.Count, list.Count, list.Filter.AsOf, list.Filter.Run),
+                GatewayJsonContext.Default.CausesView);
+    }
+
+    /// <summary><c>GET /live/search</c>: a page of the jobs that match a text.</summary>
+    public async Task HandleSearchAsync(HttpContext context)
+    {
+        IQueryCollection query = context.Request.Query;
+        string text = (string?)query["text"] is { Length: > 0 } given
+            ? given : throw new ProblemException(GatewayProblem.Invalid("specify text"));
+        JobPage page =
+            await gateway.Client.SearchJobPagesAsync(text, query["after"], PageSize, SearchRequestsMax, context.RequestAborted);
+        await JsonAnswer.WriteAsync(
+            context, new JobViewPage(JobView.Of(page.Jobs, queue: null), page.Next), GatewayJsonContext.Default.JobViewPage);
+    }
 
     /// <summary><c>GET /live/groups/{group}/jobs</c>, with the filters of the node's route.</summary>
     public async Task HandleListAsync(HttpContext context)
     {
         string queue = GroupSegment.Decode((string)context.Request.RouteValues["group"]!);
         IQueryCollection query = context.Request.Query;
-        var filter = new JobFilter
-        {
-            State = query["state"],
-            Key = query["key"],
-            Id = query["id"],
-            Run = query["run"],
-            Since = ReadTime(query, "since"),
-            Until = ReadTime(query, "until"),
-        };
-        JobPage page = await gateway.Client.PollJobsAsync(queue, filter, query["after"], PageSize, context.RequestAborted);
+        JobPage page =
+            await gateway.Client.PollJobsAsync(queue, ReadFilter(query), query["after"], PageSize, context.RequestAborted);
         JobView[] jobs = await DescribeAsync(queue, page.Jobs, context.RequestAborted);
         await JsonAnswer.WriteAsync(context, new JobViewPage(jobs, page.Next), GatewayJsonContext.Default.JobViewPage);
     }
@@ -62,6 +95,9 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
     private async Task<JobView[]> DescribeAsync(string queue, IReadOnlyList<QueueJob> jobs, CancellationToken cancellationToken) => JobView.Of(
         jobs, jobs.Any(job => job is { Worker: not null, Client: null }) ? await gateway.Client.GetGroupAsync(queue, cancellationToken) : null);
 }
+
+/// <inheritdoc cref="JobCauseList"/>
+internal sealed record CausesView(IReadOnlyList<JobCause> Causes, int CauseCount, long Count, long? AsOf, string? Run);
 
 /// <inheritdoc cref="JobPage"/>
 internal sealed record JobViewPage(IReadOnlyList<JobView> Jobs, string? Next, RunSummary? Run = null);

@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Security;
+using Wiber.Testing.Jobs;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 using Wiber.UnitTests.Api.Jobs;
@@ -38,6 +39,26 @@ public sealed class RunCommandTests(GuardedNode node) : IClassFixture<GuardedNod
         }
 
         Assert.Equal(dead, Assert.Single((await _admin.LeaseAsync(queue)).Runs!)!.Dead);
+    }
+
+    [Fact]
+    public async Task Jobs_are_counted_retried_and_found_by_their_errors()
+    {
+        await DeadJobs.CreateAsync(_admin.Client, "import", 20);
+
+        ConsoleRun causes = await RunCliAsync(ApiRole.Admin, "jobs import --state dead --by-error");
+        ConsoleRun retried = await RunCliAsync(ApiRole.Admin, "jobs retry import --state dead --error offline");
+        ConsoleRun cancelled = await RunCliAsync(ApiRole.Admin,
+            $"jobs cancel import --cause {causes.Output.Split('\n')[2].Split(' ', StringSplitOptions.RemoveEmptyEntries)[2]}");
+
+        Assert.Matches($"12 .*{DeadJobs.Offline}\\s+7 .*{DeadJobs.NoAccount}\\s+1 .*{DeadJobs.DiskFull}", causes.Output);
+        Assert.Equal((ExitCode.Done, "wiber: selected 12 jobs of 1 cause"), (retried.ExitCode, retried.Error.Trim()));
+        Assert.Equal((ExitCode.Done, "wiber: selected 7 jobs of 1 cause"), (cancelled.ExitCode, cancelled.Error.Trim()));
+        Assert.Equal("c19", Assert.Single((await _admin.Client.GetJobsAsync("import", "dead")).Jobs).Id);
+        Assert.Contains("c19", (await RunCliAsync(ApiRole.Admin, "jobs --search disk")).Output, StringComparison.Ordinal);
+        Assert.Contains("examined every job", (await RunCliAsync(ApiRole.Admin, "jobs --search shop-1 --max 1")).Error,
+            StringComparison.Ordinal);
+        Assert.Equal(ExitCode.Usage, (await RunCliAsync(ApiRole.Admin, "jobs --by-error retry import --state dead")).ExitCode);
     }
 
     [Fact]

@@ -52,7 +52,7 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
     /// <summary>Continues the last page of a queue's other jobs.</summary>
     public JobPage Append(JobPage page, JobQuery query, JobId first, int limit)
     {
-        bool selectsPostponed = query.Status is null or JobStatus.Postponed;
+        bool selectsPostponed = query is { Status: null or JobStatus.Postponed, SelectsFailures: false };
         if (page.Next is not null || !selectsPostponed || _topic is null || !caller.May(ClientAction.ReadTopic, _topic))
         {
             return page;

@@ -17,6 +17,7 @@ import { followMessage } from './messages/opened.js';
 import { health } from './core/problems.js';
 import { overviewSection } from './overview/section.js';
 import { queuesSection } from './queues/section.js';
+import { searchSection } from './queues/search.js';
 import { schedulesSection } from './schedules/section.js';
 import { quotasSection } from './quotas/section.js';
 import { transactionsSection } from './transactions/section.js';
@@ -42,6 +43,7 @@ const router = new Router(document.getElementById('sections'), document.getEleme
   { id: 'overview', title: 'Overview', key: 'o', make: () => overviewSection(app) },
   { id: 'queues', title: 'Queues', key: 'q', make: () => queuesSection(app) },
   { id: 'schedules', title: 'Schedules', key: 's', make: schedulesSection },
+  { id: 'search', title: 'Search', key: 'f', make: searchSection },
   { id: 'cluster', title: 'Cluster', key: '1', make: () => clusterSection(app) },
   { id: 'messages', title: 'Messages', key: '2', make: () => messagesSection(app) },
   { id: 'topics', title: 'Topics', key: '3', make: () => topicsSection(app) },

@@ -31,7 +31,8 @@ internal sealed class ProblemsFeed(GatewayContext gateway) : ILiveFeed
             check.Status.Nodes.Aggregate(problem.Finding.Message, RemoveLocalDetail),
             problem.Finding.Action,
             problem.Subject.ToString().ToLowerInvariant(),
-            problem.Finding.Key))]);
+            problem.Finding.Key,
+            ProblemRemedy.List(problem, new ConsoleAdvice(), check.Status.Nodes.Select(node => node.Id).OfType<string>())))]);
     }
 
     /// <summary>The viewer may be remote, and must not see the folder of another cluster.</summary>
@@ -49,4 +50,5 @@ internal sealed record ProblemsFrame(IReadOnlyList<ProblemView> Problems)
 
 /// <summary>A <see cref="ClusterProblem"/> with the field names of <c>wiber doctor --json</c>.</summary>
 internal sealed record ProblemView(
-    string Result, string Check, string Target, string Message, string? Action, string Subject, string Key);
+    string Result, string Check, string Target, string Message, string? Action, string Subject, string Key,
+        ProblemRemedy[] Remedies);

@@ -31,7 +31,7 @@ public sealed class WorkProblemTests(GuardedNode node) : IClassFixture<GuardedNo
 
         ClusterFinding finding = (await FindAsync(token, Queue))!;
         Assert.Equal(FindingSeverity.Warning, finding.Severity);
-        Assert.Equal(@"3 jobs are dead: exports@1 and 2 more; latest error: exit code 1 | share 1 is\x07 offline", finding.Message);
+        Assert.Equal(@"3 jobs are dead: exports@1 and 2 more; cause: 3 × exit code 1 | share … is\x07 offline", finding.Message);
         Assert.Contains("`wiber jobs retry 'night run' --state dead`", finding.Action, StringComparison.Ordinal);
         Assert.Equal("3 jobs are dead", (await FindAsync(node.TokenOf(ApiRole.Monitor), Queue))!.Message);
         Assert.Null(await FindAsync(node.TeamToken, Queue));
@@ -65,10 +65,11 @@ public sealed class WorkProblemTests(GuardedNode node) : IClassFixture<GuardedNo
                 "tasks", "w", request with { Failed = [new() { Topic = "tasks", Partition = 0, Offset = offset, Reason = $"error {offset}" }] });
         }
 
+        const string Causes = "; causes: 1 × error 2; 1 × error 0";
         Assert.Equal(
             [
-                $"2 jobs are dead; the scheduled run {payroll} failed in job {payroll}/row-7; error: error 2",
-                $"2 jobs are dead; the scheduled run {cleanup} failed in job {cleanup}; error: error 0",
+                $"2 jobs are dead; the scheduled run {payroll} failed in job {payroll}/row-7; error: error 2{Causes}",
+                $"2 jobs are dead; the scheduled run {cleanup} failed in job {cleanup}; error: error 0{Causes}",
             ],
             await ListDeadRunsAsync(node.TokenOf(ApiRole.Admin)));
         Assert.Equal(

@@ -28,6 +28,27 @@ export function post(path, body, signal) {
 }
 
 /**
+ * Posts a request whose response is a line of JSON for each step.
+ * @param {string} path
+ * @param {object} body
+ * @param {(line: any) => void} take
+ */
+export async function postLines(path, body, take) {
+  const response = await send('POST', path, body);
+  if (!response.ok) {
+    throw errorOf(response, parse(await response.text(), JSON.parse));
+  }
+
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  const read = () => reader.read().catch(() => ({ done: true, value: '' }));
+  for (let rest = '', chunk = await read(); !chunk.done; chunk = await read()) {
+    const lines = (rest + chunk.value).split('\n');
+    rest = lines.pop();
+    lines.forEach(line => take(JSON.parse(line)));
+  }
+}
+
+/**
  * Sends a file's bytes unchanged.
  * @param {string} path
  * @param {Blob} file
@@ -80,10 +101,9 @@ export function query(parameters) {
   return given.length === 0 ? '' : `?${new URLSearchParams(given)}`;
 }
 
-async function ask(method, url, body, signal, read = JSON.parse, headers = {}) {
-  let response;
+async function send(method, url, body, signal, headers = {}) {
   try {
-    response = await fetch(urlOf(url), {
+    return await fetch(urlOf(url), {
       method,
       signal,
       headers: {
@@ -100,11 +120,16 @@ async function ask(method, url, body, signal, read = JSON.parse, headers = {}) {
 
     throw new ApiError('the gateway is not responding; check that it is running', 'unreachable', 0);
   }
+}
 
+const errorOf = (response, problem) => new ApiError(problem?.detail ?? `status ${response.status}`, problem?.code, response.status);
+
+async function ask(method, url, body, signal, read = JSON.parse, headers = {}) {
+  const response = await send(method, url, body, signal, headers);
   const text = await response.text();
   const answer = text === '' ? null : parse(text, read);
   if (!response.ok) {
-    throw new ApiError(answer?.detail ?? `status ${response.status}`, answer?.code, response.status);
+    throw errorOf(response, answer);
   }
 
   return answer;

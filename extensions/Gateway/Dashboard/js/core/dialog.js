@@ -85,11 +85,11 @@ export function openForm({ title, content, action, tools = [], isDanger = false,
   return dialog;
 }
 
-/** Says what happened. `kind`: done, failed or news. */
+/** Says what happened. `kind`: done, failed, news, or a warning, which stays until it is dismissed. */
 export function toast(text, kind = 'done') {
   const box = document.getElementById('toasts');
   const toastElement = h('div', { class: `toast ${kind}` },
-    h('span', { class: 'toast-mark', 'aria-hidden': 'true', text: kind === 'failed' ? '!' : kind === 'done' ? '✓' : 'i' }),
+    h('span', { class: 'toast-mark', 'aria-hidden': 'true', text: kind === 'news' ? 'i' : kind === 'done' ? '✓' : '!' }),
     h('span', { text }),
     h('button', { type: 'button', class: 'quiet', 'aria-label': 'Dismiss', text: '×', on: { click: () => toastElement.remove() } }));
   box.append(toastElement);
@@ -97,7 +97,9 @@ export function toast(text, kind = 'done') {
     box.firstElementChild.remove();
   }
 
-  setTimeout(() => toastElement.remove(), kind === 'failed' ? toastMs * 2 : toastMs);
+  if (kind !== 'warning') {
+    setTimeout(() => toastElement.remove(), kind === 'failed' ? toastMs * 2 : toastMs);
+  }
 }
 
 /** Runs something that a button began: the button waits, and what came of it is said. */

@@ -7,6 +7,7 @@ export class Poll {
   #draw;
   #fail;
   #pauseMs;
+  #isCostly;
   #asking = null;
   #timer = 0;
 
@@ -15,8 +16,10 @@ export class Poll {
    * @param {(answer: any) => void} draw called in a frame
    * @param {(error: Error) => void} fail why there is nothing new; it is asked again all the same
    * @param {number} [pauseMs] the time between a response and the next request
+   * @param {{ isCostly?: boolean }} [options] a costly request is repeated only after ten times its duration
    */
-  constructor(ask, draw, fail, pauseMs = 2_000) {
+  constructor(ask, draw, fail, pauseMs = 2_000, { isCostly = false } = {}) {
+    this.#isCostly = isCostly;
     this.#ask = ask;
     this.#draw = draw;
     this.#fail = fail;
@@ -48,8 +51,11 @@ export class Poll {
   async #look() {
     const asking = new AbortController();
     this.#asking = asking;
+    let pauseMs = this.#pauseMs;
     try {
+      const start = performance.now();
       const answer = await this.#ask(asking.signal);
+      pauseMs = Math.max(pauseMs, this.#isCostly ? 10 * (performance.now() - start) : 0);
       schedule(() => this.#asking === asking && this.#draw(answer));
     } catch (error) {
       if (this.#asking === asking) {
@@ -58,7 +64,7 @@ export class Poll {
     }
 
     if (this.#asking === asking) {
-      this.#timer = setTimeout(() => this.#look(), this.#pauseMs);
+      this.#timer = setTimeout(() => this.#look(), pauseMs);
     }
   }
 }

@@ -1,11 +1,13 @@
 // The cluster's problems as the gateway reports them. All sections take their colors from this list.
 
+import { remedyButton } from '../overview/remedies.js';
 import { addressOf } from './address.js';
 import { button } from './controls.js';
 import { h, keyed, setClass, setHidden, setText } from './dom.js';
 
 /**
- * @typedef {{ result: 'warn' | 'fail', check: string, target: string, message: string, action: string | null, subject: string }} Problem
+ * @typedef {{ result: 'warn' | 'fail', check: string, target: string, message: string, action: string | null, subject: string,
+ *   remedies: { action: string, target: string }[] }} Problem
  */
 
 /** @type {Record<string, string>} */
@@ -49,7 +51,7 @@ const titleOf = ({ check, target }) => `${check}: ${target}`;
 const phone = matchMedia('(max-width: 40rem)');
 const phoneProblemsMax = 3;
 phone.addEventListener('change', () =>
-  document.querySelectorAll('.problem-remedy').forEach(remedy => remedy.toggleAttribute('open', !phone.matches)));
+  document.querySelectorAll('.problem-remedy:not(.optional)').forEach(remedy => remedy.toggleAttribute('open', !phone.matches)));
 
 /** Problems with their remedies. Each links to its cause. */
 export function problemList() {
@@ -77,8 +79,13 @@ export function problemList() {
 function problemRow(problem) {
   const [severity, message] = ['severity', 'message'].map(name => h('p', { class: `problem-${name}` }));
   const remedy = h('p');
-  const details = h('details', { class: 'problem-remedy', open: !phone.matches }, h('summary', { text: 'Details and remedy' }), remedy);
-  const element = h('li', {}, severity, h('a', { href: causeOf(problem), text: titleOf(problem) }), message, details);
+
+  // The text of this remedy only repeats its buttons as commands.
+  const hasButtons = problem.remedies.some(each => each.action === 'retry');
+  const details = h('details', { class: `problem-remedy ${hasButtons ? 'optional' : ''}`, open: !phone.matches && !hasButtons },
+    h('summary', { text: 'Details and remedy' }), remedy);
+  const buttons = h('div', { class: 'problem-actions' });
+  const element = h('li', {}, severity, h('a', { href: causeOf(problem), text: titleOf(problem) }), message, details, buttons);
   let shownAction = '';
   return {
     element,
@@ -91,6 +98,7 @@ function problemRow(problem) {
       setClass(element, `problem ${toneOf([now])} ${isFolded ? 'further' : ''}`);
       setText(severity, now.result === 'fail' ? 'Error' : 'Warning');
       setText(message, now.message);
+      keyed(buttons, now.remedies, JSON.stringify, (/** @type {any} */ each) => ({ element: remedyButton(each) }), () => {});
       if ((now.action ?? '') !== shownAction) {
         shownAction = now.action ?? '';
         remedy.replaceChildren(...shownAction.split('`').map((text, i) => i % 2 === 1 ? h('code', { text }) : text));

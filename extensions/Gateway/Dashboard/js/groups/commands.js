@@ -45,14 +45,48 @@ export function resetCommands(group, reset) {
  * @param {Record<string, string>} view
  * @returns {Record<string, import('../core/commands.js').Commands>}
  */
-export function jobCommands(queue, { state, key, id, run, since, until }) {
+export function jobCommands(queue, view) {
+  const { state, key, id, run, since, until, error, cause, text } = view;
   return {
-    'List these jobs': {
-      curl: curl('GET', (queue ? path`/v1/groups/${queue}/jobs` : '/v1/jobs') + query({ state, key, id, run, since, until })),
-      console: withOptions(queue ? `wiber jobs ${sh(queue)}` : 'wiber jobs', sh,
-        [['--state', state], ['--key', key], ['--id', id], ['--run', run], ['--since', since], ['--until', until]]),
-      powerShell: withOptions(queue ? `Get-WiberJob ${powerShell(queue)}` : 'Get-WiberJob', powerShell,
-        [['-State', state], ['-Key', key], ['-Id', id], ['-Run', run], ['-After', since], ['-Before', until]]),
+    'List these jobs': text ? {
+      curl: curl('GET', `/v1/jobs/search${query({ text })}`),
+      console: `wiber jobs --search ${sh(text)}`,
+      powerShell: `Get-WiberJob -Search ${powerShell(text)}`,
+    } : {
+      curl: curl('GET', (queue ? path`/v1/groups/${queue}/jobs` : '/v1/jobs') + query({ state, key, id, run, since, until, error, cause })),
+      ...listCommands(queue, view),
     },
+  };
+}
+
+/**
+ * @param {Record<string, string>} filter
+ * @returns {Record<string, import('../core/commands.js').Commands>}
+ */
+export function causeCommands(filter) {
+  const list = listCommands(filter.queue, filter);
+  return {
+    'Count these jobs by cause': {
+      curl: curl('GET', `/v1/jobs/causes${query(filter)}`),
+      console: `${list.console} --by-error`,
+      powerShell: `${list.powerShell} -ByError`,
+    },
+  };
+}
+
+/**
+ * @param {string} queue
+ * @param {Record<string, string>} view
+ */
+function listCommands(queue, { state, key, id, run, since, until, error, cause }) {
+  return {
+    console: withOptions(queue ? `wiber jobs ${sh(queue)}` : 'wiber jobs', sh, [
+      ['--state', state], ['--key', key], ['--id', id], ['--run', run], ['--since', since], ['--until', until],
+      ['--error', error], ['--cause', cause],
+    ]),
+    powerShell: withOptions(queue ? `Get-WiberJob ${powerShell(queue)}` : 'Get-WiberJob', powerShell, [
+      ['-State', state], ['-Key', key], ['-Id', id], ['-Run', run], ['-After', since], ['-Before', until],
+      ['-ErrorText', error], ['-Cause', cause],
+    ]),
   };
 }

@@ -36,8 +36,9 @@ const texts = {
  * @param {string[]} options.factNames
  * @param {(reading: Reading) => void} options.draw draws the rest of the page
  * @param {() => void} options.hide hides the rest of the page while there is nothing to show
+ * @param {(name: string, topic: string | undefined) => void} [options.start] starts a job; a queue without a policy supplies its topic
  */
-export function groupPage({ noun, factNames, draw, hide }) {
+export function groupPage({ noun, factNames, draw, hide, start }) {
   let name = '';
 
   /** @type {Group | null} */
@@ -64,7 +65,9 @@ export function groupPage({ noun, factNames, draw, hide }) {
   const warning = h('p', { class: 'bad' });
   const partitions = h('tbody');
   const commands = commandButton(() => groupCommands(name, noun, Boolean(group?.jobs?.policy)));
-  const tools = [pause, resume, commands, button('Delete', 'danger', askDelete)];
+  const starts = start ? [button(
+    'Start job', 'primary', () => group && start(name, group.jobs?.policy ? undefined : group.partitions[0]?.topic))] : [];
+  const tools = [...starts, pause, resume, commands, button('Delete', 'danger', askDelete)];
   const frame = panel({ title: noun, back: [`All ${section}`, addressOf(section)], tools, fold: 'Actions' },
     problems.element, warning, about.element);
 

@@ -10,12 +10,13 @@ import { groupPage } from '../groups/page.js';
 import { sampleChart } from '../groups/samples.js';
 import { outcomesChart } from './history.js';
 import { jobsPanel } from './jobs.js';
+import { askStart } from './start.js';
 import { jobTiles } from './states.js';
 
 /** @param {any} app */
 export function queueDetail(app) {
   let parameters = new URLSearchParams();
-  const page = groupPage({ noun: 'queue', factNames: ['Status', 'Workers'], draw, hide });
+  const page = groupPage({ noun: 'queue', factNames: ['Status', 'Workers'], draw, hide, start: askStart });
   const counts = tiles('Jobs by state');
   const jobs = jobsPanel(page.refresh);
   const span = spanChoice(app);
@@ -66,7 +67,7 @@ export function queueDetail(app) {
   }
 
   return {
-    elements: [page.frame.element, jobs.element, activity.element],
+    elements: [page.frame.element, ...jobs.elements, activity.element],
     topic: page.topic,
 
     /**

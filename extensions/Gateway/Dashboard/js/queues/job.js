@@ -2,13 +2,14 @@
 
 import { addressOf } from '../core/address.js';
 import { post } from '../core/api.js';
+import { copyText } from '../core/commands.js';
 import { button } from '../core/controls.js';
 import { openDialog } from '../core/dialog.js';
 import { h, keyed, setAvailable, setClass, setHidden, setText } from '../core/dom.js';
 import { duration, moment, ms, relative } from '../core/format.js';
 import { Poll } from '../core/poll.js';
 import { outputBlock } from './output.js';
-import { describeRun, runAddress, tones } from './states.js';
+import { describeRun, jobAddress, runAddress, tones } from './states.js';
 
 /**
  * @typedef {{ number: number, startedAt: string, durationMs: number, host: string, processId: number }} Attempt
@@ -74,7 +75,7 @@ export function jobRow(job, choose, act) {
  * @param {Job} job
  * @param {Act} act
  */
-function showDetails(job, act) {
+export function showDetails(job, act) {
   const close = () => dialog.close();
 
   /** @param {'retry' | 'cancel'} action */
@@ -85,6 +86,7 @@ function showDetails(job, act) {
   const retry = button('Retry now', 'plain', run('retry'));
   const cancel = button('Cancel job', 'danger', run('cancel'));
   const [runLink, messageLink] = ['Open run', 'Open message'].map(text => h('a', { class: 'button', text, on: { click: close } }));
+  const copy = button('Copy link', 'plain', () => copyText(new URL(jobAddress(job.queue, job.name), location.href).href));
   const staleness = h('p', { class: 'bad', role: 'status' });
   const facts = h('dl', { class: 'detail' });
   const [payload, error] = [textBlock(), textBlock()];
@@ -117,7 +119,7 @@ function showDetails(job, act) {
 
   /** @type {HTMLDialogElement} */
   const dialog = openDialog(`Job ${job.name}`, [staleness, facts, ...blocks.map(each => each.element)],
-    [runLink, messageLink, retry, cancel, button('Close', 'plain', close)]);
+    [copy, runLink, messageLink, retry, cancel, button('Close', 'plain', close)]);
   dialog.classList.add('wide-dialog');
   dialog.addEventListener('close', () => {
     poll.stop();
@@ -130,7 +132,7 @@ function showDetails(job, act) {
  * The fields by which the gateway finds a job.
  * @param {Job} job
  */
-const referenceOf = ({ queue, topic, topicNumber, partition, offset, state, id, nextRetry }) =>
+export const referenceOf = ({ queue, topic, topicNumber, partition, offset, state, id, nextRetry }) =>
   ({ queue, topic, topicNumber, partition, offset, state, id, nextRetry });
 
 /**

@@ -1,7 +1,8 @@
 // The jobs of a queue or a run, one page at a time. The address holds the view: #queues/render?state=retrying&key=a.
+// #queues/render?job=NAME opens one job.
 
 import { note } from '../core/address.js';
-import { get, path, post, query } from '../core/api.js';
+import { get, path, query } from '../core/api.js';
 import { commandButton } from '../core/commands.js';
 import { button } from '../core/controls.js';
 import { confirm, perform } from '../core/dialog.js';
@@ -11,7 +12,9 @@ import { field, panel, scrollBox, select, tableHead } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
 import { jobCommands } from '../groups/commands.js';
 import { apiTime, localTime } from '../messages/view.js';
-import { jobOf, jobRow, jobTitles } from './job.js';
+import { changeJobs, pastOf } from './actions.js';
+import { causesPanel } from './causes.js';
+import { jobOf, jobRow, jobTitles, referenceOf, showDetails } from './job.js';
 
 /**
  * @typedef {import('./job.js').Job} Job
@@ -20,25 +23,22 @@ import { jobOf, jobRow, jobTitles } from './job.js';
 
 const states = ['waiting', 'running', 'cancelling', 'retrying', 'postponed', 'dead', 'cancelled', 'expired', 'done'];
 
-/** The states that confirm each action. */
-const actions = {
-  retry: { to: ['waiting', 'running', 'retrying', 'postponed', 'done'], done: 'retried' },
-  cancel: { to: ['cancelling', 'cancelled'], done: 'cancelled' },
-};
-
 /** @param {Job} job */
 const keyOf = job => `${job.queue}/${job.topicNumber}/${job.partition}/${job.offset}`;
 
 /** @param {URLSearchParams} parameters */
-const viewOf = parameters =>
-  Object.fromEntries(['state', 'key', 'id', 'run', 'since', 'until', 'after'].map(name => [name, parameters.get(name) ?? '']));
+const viewOf = parameters => Object.fromEntries(['state', 'key', 'id', 'run', 'since', 'until', 'error', 'cause', 'text', 'after']
+  .map(name => [name, parameters.get(name) ?? '']));
 
 /**
  * @param {() => void} changed called after jobs were cancelled or retried
- * @param {(run: import('./states.js').RunSummary) => void} [showRun] receives the summary whenever a run's page is read
+ * @param {object} [options]
+ * @param {(run: import('./states.js').RunSummary) => void} [options.showRun] receives the summary whenever a run's page is read
+ * @param {boolean} [options.isSearch] whether it lists the jobs of all queues that match a text
  */
-export function jobsPanel(changed, showRun) {
+export function jobsPanel(changed, { showRun, isSearch = false } = {}) {
   let queue = '';
+  let opensJob = false;
   let view = viewOf(new URLSearchParams());
 
   /** @type {JobPage} */
@@ -48,10 +48,11 @@ export function jobsPanel(changed, showRun) {
   const selected = new Set();
 
   const filter = () => note({
-    state: state.value, key: key.value, id: id.value, run: run.value, since: apiTime(since.value), until: apiTime(until.value), after: '',
+    state: state.value, key: key.value, id: id.value, run: run.value, since: apiTime(since.value), until: apiTime(until.value),
+    error: error.value, after: '',
   });
   const state = select([['', 'unfinished'], ...states.map(each => [each, each])], { on: { change: filter } });
-  const [key, id, run] = [0, 1, 2].map(() => h('input', { type: 'search', autocomplete: 'off', on: { change: filter } }));
+  const [key, id, run, error] = [0, 1, 2, 3].map(() => h('input', { type: 'search', autocomplete: 'off', on: { change: filter } }));
   const [since, until] = [0, 1].map(() => h('input', { type: 'datetime-local', step: '1', on: { change: filter } }));
   const retry = button('Retry now', 'plain', () => act(retry, 'retry', targets('retry')));
   const cancel = button('Cancel jobs', 'danger', () => act(cancel, 'cancel', targets('cancel')));
@@ -61,15 +62,19 @@ export function jobsPanel(changed, showRun) {
   const head = tableHead(['', ...jobTitles]);
   head.rows[0].cells[0].replaceChildren(all, h('span', { class: 'visually-hidden', text: 'Selected' }));
   const rows = h('tbody');
-  const table = scrollBox('Table: jobs', h('table', { class: showRun ? 'job-list of-run' : 'job-list' }, head, rows));
+  const table = scrollBox('Table: jobs', h('table', { class: showRun || isSearch ? 'job-list of-run' : 'job-list' }, head, rows));
   const status = h('p', { class: 'hint', role: 'status' });
+  const anyCause = button('Show all causes', 'plain', () => note({ cause: '', after: '' }));
   const tools = [retry, cancel, commandButton(() => jobCommands(queue, view))];
   const searches =
-    [field('Id', id), field('Key', key), field('Schedule or run', run), field('Since', since), field('Until', until)];
+    [field('Id', id), field('Key', key), field('Error', error), field('Schedule or run', run), field('Since', since),
+      field('Until', until)];
   const frame = panel({ title: 'Jobs', className: 'job-panel', tools, fold: 'Options' },
-    h('div', { class: 'filter foldable' }, field('State', state), ...showRun ? [] : searches),
+    isSearch ? null : h('div', { class: 'filter foldable' }, field('State', state), ...showRun ? [] : searches, anyCause),
     table, h('div', { class: 'pages' }, first, next, status));
-  const poll = new Poll(signal => read(queue, view, signal), show, error => say('bad', `Not current: ${error.message}`));
+  const poll = new Poll(signal => read(queue, view, signal), take, failure => say('bad', `Not current: ${failure.message}`), undefined,
+    { isCostly: isSearch });
+  const causes = causesPanel(refresh);
   frame.ready();
   setHidden(frame.element, true);
 
@@ -82,7 +87,7 @@ export function jobsPanel(changed, showRun) {
     setText(status, text);
   }
 
-  /** @param {keyof actions} action */
+  /** @param {import('./actions.js').Action} action */
   function targets(action) {
     return page.jobs.filter(job => selected.has(keyOf(job)) && (action === 'retry' ? job.canRetry : job.canCancel));
   }
@@ -94,6 +99,16 @@ export function jobsPanel(changed, showRun) {
   function choose(jobs, isSelected) {
     jobs.forEach(job => isSelected ? selected.add(keyOf(job)) : selected.delete(keyOf(job)));
     show(page);
+  }
+
+  /** @param {JobPage} loaded */
+  function take(loaded) {
+    show(loaded);
+    if (opensJob && page.jobs.length > 0) {
+      showDetails(page.jobs[0], act);
+    }
+
+    opensJob = false;
   }
 
   /** @param {JobPage} loaded */
@@ -113,14 +128,15 @@ export function jobsPanel(changed, showRun) {
     setAvailable(cancel, targets('cancel').length > 0);
     setAvailable(first, view.after !== '');
     setAvailable(next, Boolean(page.next));
-    say('hint', page.jobs.length > 0 ? `${count(chosen)} of ${plural(page.jobs.length, 'job')} selected`
+    const unsearched = isSearch && page.next ? '. Not every job has been searched yet; the next page continues.' : '';
+    say('hint', page.jobs.length > 0 ? `${count(chosen)} of ${plural(page.jobs.length, 'job')} selected${unsearched}`
       : page.next ? 'No job matches so far. The next page continues the search.'
         : query(view) === '' ? 'No job is unfinished. Select a count above to list finished jobs.' : 'No job matches.');
   }
 
   /**
    * @param {HTMLElement} pressed
-   * @param {keyof actions} action
+   * @param {import('./actions.js').Action} action
    * @param {Job[]} jobs
    */
   async function act(pressed, action, jobs) {
@@ -129,24 +145,39 @@ export function jobsPanel(changed, showRun) {
     const what = jobs.length === 1 ? `job ${jobs[0].name}` : plural(jobs.length, 'job');
     const question = { title: `Cancel ${what}?`, text: 'A running job is stopped. A cancelled job cannot be retried.', action: 'Cancel jobs', dismiss: 'Keep' };
     if (action === 'retry' || await confirm(question)) {
-      await perform(pressed, () => send(action, jobs).then(() => isPartial ? describeRest(target, shown) : ''),
-        (/** @type {string} */ rest) => `${actions[action].done} ${what}${rest}`);
+      await perform(pressed, () =>
+        changeJobs(action, { jobs: jobs.map(referenceOf) }, jobs.length).then(() => isPartial ? describeRest(target, shown) : ''),
+        (/** @type {string} */ rest) => `${pastOf[action]} ${what}${rest}`);
       choose(jobs, false);
-      if (poll.isRunning) {
-        poll.start();
-        changed();
-      }
+      refresh();
+    }
+  }
+
+  function refresh() {
+    if (poll.isRunning) {
+      poll.start();
+      causes.refresh();
+      changed();
     }
   }
 
   return {
-    element: frame.element,
+    elements: [causes.element, frame.element],
 
     /**
      * @param {string} name the queue, or empty for the run in the parameters
      * @param {URLSearchParams} parameters
      */
     open(name, parameters) {
+      const job = parameters.get('job');
+      if (job) {
+        // The list of this one job stays when its dialog is closed.
+        opensJob = true;
+        poll.stop();
+        note({ job: '', id: job });
+        return;
+      }
+
       const wanted = viewOf(parameters);
       if (poll.isRunning && name === queue && query(wanted) === query(view)) {
         return;
@@ -157,6 +188,8 @@ export function jobsPanel(changed, showRun) {
       setValue(key, view.key);
       setValue(id, view.id);
       setValue(run, view.run);
+      setValue(error, view.error);
+      setHidden(anyCause, view.cause === '');
       setTime(since, view.since);
       setTime(until, view.until);
       setText(state.options[0], query({ ...view, state: '', after: '' }) ? 'any' : 'unfinished');
@@ -165,9 +198,14 @@ export function jobsPanel(changed, showRun) {
       say('hint', 'Loading …');
       setHidden(frame.element, false);
       poll.start();
+      if (!isSearch) {
+        causes.open(queue, view);
+      }
     },
     close() {
+      opensJob = false;
       poll.stop();
+      causes.close();
       setHidden(frame.element, true);
     },
   };
@@ -193,8 +231,8 @@ function setTime(input, time) {
 async function read(queue, view, signal) {
   /** @type {JobPage} */
   let page = { jobs: [], next: view.after };
-  const route = queue ? path`/live/groups/${queue}/jobs` : '/live/jobs';
-  let requestsLeft = 10;
+  const route = queue ? path`/live/groups/${queue}/jobs` : view.text ? '/live/search' : '/live/jobs';
+  let requestsLeft = view.text ? 1 : 10;
   do {
     /** @type {Omit<JobPage, 'jobs'> & { jobs: import('./job.js').JobView[] }} */
     const { jobs, ...rest } = await get(route + query({ ...view, after: page.next }), signal);
@@ -212,43 +250,4 @@ async function describeRest(queue, view) {
   const isCounted = view.state !== '' && view.state !== 'cancelling' && query({ ...view, state: '', after: '' }) === '';
   const counts = isCounted ? await get(path`/live/groups/${queue}`).then(({ head }) => head.counts, () => null) : null;
   return counts ? `; ${count(counts[view.state])} still ${view.state}` : '; other pages have more jobs';
-}
-
-/**
- * Jobs that wait for a run come first, because cancelling the others would start them. A retry takes follow-ups last, the
- * innermost first, so that they wait for the other jobs again.
- * @param {keyof actions} action
- * @param {Job[]} jobs
- */
-async function send(action, jobs) {
-  const ordered = jobs.toSorted((a, b) => Number(!a.waitsFor) - Number(!b.waitsFor));
-  const levelOf = (/** @type {Job} */ job) => action === 'retry' ? job.followUpLevel ?? Infinity : 0;
-  for (const level of [...new Set(jobs.map(levelOf))].toSorted((a, b) => b - a)) {
-    const stage = ordered.filter(job => levelOf(job) === level);
-    for (const queue of new Set(stage.map(job => job.queue))) {
-      await sendToQueue(queue, action, stage.filter(job => job.queue === queue));
-    }
-  }
-}
-
-/**
- * @param {string} queue
- * @param {keyof actions} action
- * @param {Job[]} jobs
- */
-async function sendToQueue(queue, action, jobs) {
-  /** @type {JobPage} */
-  const result = await post(path`/v1/groups/${queue}/jobs/${action}`, {
-    jobs: jobs.map(({ topic, topicNumber, partition, offset }) => ({ topic, topicNumber, partition, offset })),
-  });
-
-  // A retried job can be dead again, and then has a new time of change or, as a copy, a new offset. A delayed message cannot run early.
-  const wasRetried = (/** @type {Job} */ job, /** @type {Job} */ before) =>
-    action === 'retry' && job.state === 'dead' && (job.offset !== before.offset || (job.changedAt ?? '') > (before.changedAt ?? ''));
-  const missed = result.jobs.filter((job, i) =>
-    actions[action].to.includes(job.state) ? action === 'retry' && job.topic === 'wiber.delayed' : !wasRetried(job, jobs[i]));
-  if (missed.length > 0) {
-    const { name } = jobs[result.jobs.indexOf(missed[0])];
-    throw new Error(`${actions[action].done} ${count(jobs.length - missed.length)} of ${plural(jobs.length, 'job')}; ${name} is ${missed[0].state}`);
-  }
 }

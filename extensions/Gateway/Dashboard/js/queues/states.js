@@ -25,6 +25,12 @@ export const countTone = (state, jobs) => jobs > 0 ? tones[state] ?? '' : '';
 /** @param {string} run */
 export const runAddress = run => addressOf('schedules', [run]);
 
+/**
+ * @param {string} queue
+ * @param {string} job its name
+ */
+export const jobAddress = (queue, job) => addressOf('queues', [queue], { job });
+
 /** @param {RunSummary} run */
 export const runDuration = ({ startedAt, endedAt }) =>
   duration(Math.max(0, (endedAt ? Date.parse(endedAt) : Date.now()) - Date.parse(startedAt)));

@@ -44,7 +44,7 @@ export function runDetail() {
   const runs = sortedTable({ label: 'Recent runs', columns, keyOf: each => each.id, isDescending: true });
   const history = panel({ title: 'Recent runs', className: 'cards' }, runs.element);
   const poll = new Poll(signal => get('/v1/schedules', signal), showHistory, () => setHidden(history.element, true));
-  const jobs = jobsPanel(() => poll.start(), showRun);
+  const jobs = jobsPanel(() => poll.start(), { showRun });
   summary.ready();
   history.ready();
   setHidden(history.element, true);
@@ -73,7 +73,7 @@ export function runDetail() {
   }
 
   return {
-    elements: [summary.element, jobs.element, history.element],
+    elements: [summary.element, ...jobs.elements, history.element],
 
     /**
      * @param {string} run
@@ -84,7 +84,7 @@ export function runDetail() {
         id = run;
         const isSchedule = !/[@/]/.test(run);
         setText(summary.heading, isSchedule ? `Latest run of ${run}` : `Run ${run}`);
-        summary.element.after(isSchedule ? history.element : jobs.element);
+        summary.element.after(...isSchedule ? [history.element] : jobs.elements);
         counts.show([]);
         poll.start();
       }

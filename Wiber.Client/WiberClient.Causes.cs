@@ -1,0 +1,150 @@
+using System.Globalization;
+using System.Text.Json.Serialization.Metadata;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
+using Wiber.Client.Transport;
+
+namespace Wiber.Client;
+
+public sealed partial class WiberClient
+{
+    private const int CausesMax = 10_000;
+
+    /// <summary>
+    /// Counts dead and retrying jobs by the cause of their last error. It takes a request for every 25,000 jobs.
+    /// </summary>
+    /// <param name="queue">The queue name, or null for all queues that the caller may read.</param>
+    /// <param name="filter">The conditions, such as a run. A state must be <c>dead</c> or <c>retrying</c>.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">A request was rejected or timed out.</exception>
+    public async Task<JobCauseList> GetJobCausesAsync(
+        string? queue, JobFilter filter = default, CancellationToken cancellationToken = default)
+    {
+        var causes = new Dictionary<(string Queue, string Id), JobCause>();
+        (long count, long asOf, string? next) = (0, 0, null);
+        do
+        {
+            JobCauseList page = await ReadAcrossQueuesAsync(
+                "causes", Pair("queue", queue) + ToQuery(filter) + Pair("after", next), WiberJsonContext.Default.JobCauseList,
+                    cancellationToken)
+                .ConfigureAwait(false);
+            foreach (JobCause cause in page.Causes)
+            {
+                asOf = Math.Max(asOf, cause.AsOf);
+                if (causes.TryGetValue((cause.Queue, cause.Id), out JobCause? known) || causes.Count < CausesMax)
+                {
+                    causes[(cause.Queue, cause.Id)] = known?.Add(cause) ?? cause;
+                }
+            }
+
+            (count, next, filter) = (count + page.Count, page.Next, filter with { Run = page.Run ?? filter.Run });
+        }
+        while (next is not null);
+
+        return new JobCauseList { Causes = JobCause.Sort(causes.Values), Count = count, Filter = filter with { AsOf = asOf } };
+    }
+
+    /// <summary>
+    /// Gets a page of the jobs of all queues whose ID or key contains a text, or that are dead or retrying with an error that
+    /// contains it. Failed jobs come first. A node limits its work per request, so the search is complete only when
+    /// <see cref="JobPage.Next"/> is null.
+    /// </summary>
+    /// <param name="text">The text. Case is ignored.</param>
+    /// <param name="after">The <see cref="JobPage.Next"/> of the previous page.</param>
+    /// <param name="limit">The maximum number of jobs, 1 to 1,000.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The request was rejected or timed out.</exception>
+    public Task<JobPage> SearchJobsAsync(
+        string text, string? after = null, int limit = 100, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(text);
+        string query = Pair("text", text) + Pair("limit", limit.ToString(CultureInfo.InvariantCulture)) + Pair("after", after);
+        return ReadAcrossQueuesAsync("search", query, WiberJsonContext.Default.JobPage, cancellationToken);
+    }
+
+    /// <summary>
+    /// Retries any number of dead and retrying jobs, and returns how many it has retried. Jobs that were started after a run come
+    /// last, so that they wait for it again. Jobs that fail after the call are not included.
+    /// </summary>
+    /// <param name="queue">The queue name, or null for all queues that the caller may read.</param>
+    /// <param name="filter">The conditions, such as a <see cref="JobCauseList.Filter"/>.</param>
+    /// <param name="progress">Receives the number of jobs so far.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. The jobs so far stay retried.</param>
+    /// <exception cref="WiberApiException">A request was rejected or was not confirmed in time.</exception>
+    public async Task<long> RetryFailedJobsAsync(
+        string? queue, JobFilter filter, IProgress<long>? progress = null, CancellationToken cancellationToken = default)
+    {
+        FailedJobSet jobs = await FailedJobSet.CountAsync(this, queue, filter, cancellationToken).ConfigureAwait(false);
+        return await CreateChange(progress).RetryAsync(jobs.ListAsync(cancellationToken), cancellationToken).ConfigureAwait(
+            false);
+    }
+
+    /// <summary>
+    /// Cancels any number of dead and retrying jobs, and returns how many it has cancelled. Jobs that fail after the call are not included.
+    /// </summary>
+    /// <param name="queue">The queue name, or null for all queues that the caller may read.</param>
+    /// <param name="filter">The conditions, such as a <see cref="JobCauseList.Filter"/>.</param>
+    /// <param name="progress">Receives the number of jobs so far.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. The jobs so far stay cancelled.</param>
+    /// <exception cref="WiberApiException">A request was rejected or was not confirmed in time.</exception>
+    public async Task<long> CancelFailedJobsAsync(
+        string? queue, JobFilter filter, IProgress<long>? progress = null, CancellationToken cancellationToken = default)
+    {
+        FailedJobSet jobs = await FailedJobSet.CountAsync(this, queue, filter, cancellationToken).ConfigureAwait(false);
+        return await CreateChange(progress).CancelAsync(jobs.ListAsync(cancellationToken), cancellationToken).ConfigureAwait(
+            false);
+    }
+
+    /// <summary>Continues a search until it has found enough jobs, has ended, or has sent its number of requests.</summary>
+    internal async Task<JobPage> SearchJobPagesAsync(
+        string text, string? after, int limit, int requestsMax, CancellationToken cancellationToken)
+    {
+        var jobs = new List<QueueJob>();
+        do
+        {
+            JobPage page = await SearchJobsAsync(text, after, limit - jobs.Count, cancellationToken).ConfigureAwait(false);
+            jobs.AddRange(page.Jobs);
+            after = page.Next;
+        }
+        while (after is not null && jobs.Count < limit && --requestsMax > 0);
+
+        return new JobPage { Jobs = jobs, Next = after };
+    }
+
+    private static string ToQuery(JobFilter filter)
+    {
+        static string? ToText(DateTimeOffset? time) => time is { } value ? TimestampConverter.ToText(value) : null;
+
+        return Pair("state", filter.State) + Pair("key", filter.Key) + Pair("id", filter.Id) + Pair("run", filter.Run)
+            + Pair("since", ToText(filter.Since)) + Pair("until", ToText(filter.Until))
+            + Pair("error", filter.Error) + Pair("cause", filter.Cause) + Pair(
+                "asOf", filter.AsOf?.ToString(CultureInfo.InvariantCulture));
+    }
+
+    private JobChange CreateChange(IProgress<long>? progress) => new(this)
+    {
+        Progress = count =>
+        {
+            progress?.Report(count);
+            return Task.CompletedTask;
+        },
+    };
+
+    private async Task<T> ReadAcrossQueuesAsync<T>(
+        string route, string query, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+        where T : class
+    {
+        RequireQueues();
+        try
+        {
+            ApiRequest request =
+                Change(HttpMethod.Get, $"/v1/jobs/{route}?{query.TrimStart('&')}", default) with { Limit = _jobLimit };
+            return Read(await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false), type);
+        }
+        catch (WiberApiException error) when (error.Code == "unknown_path")
+        {
+            throw NeedsUpgrade(error, "searching jobs and their errors");
+        }
+    }
+}

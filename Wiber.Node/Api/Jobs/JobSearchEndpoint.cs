@@ -1,0 +1,145 @@
+using System.Globalization;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Groups;
+using Wiber.Node.Api.Limits;
+using Wiber.Node.Api.Problems;
+using Wiber.Node.Api.Reading;
+using Wiber.Node.Background.ClockSync;
+using Wiber.Node.Background.Jobs;
+using Wiber.Node.Broker.Jobs;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
+
+namespace Wiber.Node.Api.Jobs;
+
+/// <summary>
+/// <c>GET /v1/jobs/causes</c> counts failed jobs by cause, and <c>GET /v1/jobs/search</c> finds jobs by a text. Both are linearizable,
+/// cover the queues that the caller may read, and end a page when its work is used up.
+/// </summary>
+internal sealed class JobSearchEndpoint(
+    MessageBroker broker, NodeLimits limits, ClockSynchronizer clocks, ProgressTable progress, ReadGate gate) : IDisposable
+{
+    private const int CausesPerPage = 1_000;
+
+    /// <summary>One scan runs at a time, so that any number of them take at most one core from publishes.</summary>
+    private readonly SemaphoreSlim _turn = new(1);
+
+    public async Task HandleCausesAsync(HttpContext context)
+    {
+        HttpRequest request = context.Request;
+        Query.AllowOnly(request, "queue", "state", "key", "id", "run", "since", "until", "error", "cause", "asOf", "after");
+        JobCauseList page = await ScanAsync(context, caller => CountCauses(request, caller));
+        await context.Response.WriteAsJsonAsync(
+            page, WiberJsonContext.Default.JobCauseList, cancellationToken: context.RequestAborted);
+    }
+
+    public async Task HandleSearchAsync(HttpContext context)
+    {
+        HttpRequest request = context.Request;
+        Query.AllowOnly(request, "text", "after", "limit");
+        string text =
+            JobQuery.ParseText(request, "text") ?? throw new ProblemException(GroupProblems.Invalid("specify \"text\""));
+        (QueueCursor first, int limit) = (QueueCursor.Parse(Query.Text(request, "after")), JobQuery.ParseLimit(request));
+        JobPage page = await ScanAsync(
+            context, caller => new JobSearch(broker, caller, text, limit).Run(
+                [.. ListQueues(caller).Select(queue => Open(caller, queue))], first));
+        await context.Response.WriteAsJsonAsync(
+            page, WiberJsonContext.Default.JobPage, cancellationToken: context.RequestAborted);
+    }
+
+    public void Dispose() => _turn.Dispose();
+
+    private async Task<T> ScanAsync<T>(HttpContext context, Func<Caller, T> scan)
+    {
+        var caller = Caller.Of(context.Request);
+        await gate.PassAsync(context, ReadGate.Linearizable);
+        await _turn.WaitAsync(context.RequestAborted);
+        try
+        {
+            limits.RequireAnswerRoom(caller);
+
+            // The read gate can continue on a thread that serves other requests.
+            return await Task.Run(() => scan(caller), context.RequestAborted);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    private JobReader Open(Caller caller, string queue) => new(broker, clocks, progress, caller, queue);
+
+    private IEnumerable<string> ListQueues(Caller caller) =>
+        broker.Jobs.ListQueues().Where(queue => caller.May(ClientAction.DescribeGroup, queue)).Order(StringComparer.Ordinal);
+
+    private JobCauseList CountCauses(HttpRequest request, Caller caller)
+    {
+        string? only = Query.Text(request, "queue");
+        if (only is not null)
+        {
+            caller.Require(ClientAction.DescribeGroup, only);
+            Open(caller, only).RequireReadableTopic();
+        }
+
+        // Later pages skip the jobs that fail meanwhile, as the earlier pages cannot include them either.
+        QueueCursor first = Query.Text(request, "after") is { } after
+            ? QueueCursor.Parse(after) : new(FindLatestTimestamp(), default, "");
+        var query = JobQuery.Parse(request, broker.Schedules, clocks, new RunReader(broker, clocks, caller));
+        query = (query with { AsOfUs = Math.Min(query.AsOfUs ?? long.MaxValue, first.Stage) }).Validate();
+        var causes = new List<JobCause>();
+        (int budget, long readBytes, string? next) = (FailedJobScan.JobsPerRequest, 0, null);
+        foreach (string queue in (only is null ? ListQueues(caller) : [only]).Where(first.Reaches).TakeWhile(_ => next is null))
+        {
+            (JobReader reader, var tally) = (Open(caller, queue), new CauseTally(queue, clocks));
+            foreach ((string topic, FoundJob job) in new FailedJobScan(broker, caller, queue).List(
+                first.StartIn(queue), query.Status))
+            {
+                if (budget-- == 0 || causes.Count + tally.CauseCount == CausesPerPage
+                    || readBytes + reader.ReadBytes >= JobReader.ReadBytesMax)
+                {
+                    next = new QueueCursor(first.Stage, job.Id, queue).ToString();
+                    break;
+                }
+
+                if (query.MatchesFailure(reader, topic, job))
+                {
+                    tally.Add(topic, job);
+                }
+            }
+
+            causes.AddRange(tally.List(reader));
+            readBytes += reader.ReadBytes;
+        }
+
+        return new JobCauseList { Causes = JobCause.Sort(causes), Count = causes.Sum(cause => cause.Count), Run =
+            query.Run, Next = next };
+    }
+
+    /// <summary>The clock of a follower can be behind the leader's.</summary>
+    private long FindLatestTimestamp() =>
+        broker.Jobs.ListFailing().Select(queue => queue.Dead.Latest.State?.FailedUs ?? 0).Append(clocks.Timestamp.Us).Max();
+}
+
+/// <summary>The position of the next job in a scan of all queues, which is ordered by their names.</summary>
+/// <param name="Stage">The pass of a search, or the timestamp at which a count began.</param>
+/// <param name="Job">The position in the queue.</param>
+/// <param name="Queue">The queue name.</param>
+internal readonly record struct QueueCursor(long Stage, JobId Job, string Queue)
+{
+    /// <exception cref="ProblemException">The text is not a cursor.</exception>
+    public static QueueCursor Parse(string? text) =>
+        text is null ? new(0, default, "")
+        : text.Split('/', 3) is [var stage, var job, var queue]
+            && long.TryParse(stage, NumberStyles.None, CultureInfo.InvariantCulture, out long number)
+            ? new(number, JobLister.ParseCursor(job), queue)
+        : throw JobLister.NotCursor(text);
+
+    public bool Reaches(string queue) => string.CompareOrdinal(queue, Queue) >= 0;
+
+    public JobId StartIn(string queue) => queue == Queue ? Job : default;
+
+    public override string ToString() =>
+        string.Create(CultureInfo.InvariantCulture, $"{Stage}/{JobLister.ToCursor(Job)}/{Queue}");
+}

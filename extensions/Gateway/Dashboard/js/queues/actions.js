@@ -1,0 +1,85 @@
+// Retrying and cancelling jobs. The gateway orders and pages them, with the code of the CLI.
+
+import { get, postLines, query } from '../core/api.js';
+import { confirm, perform, toast } from '../core/dialog.js';
+import { h, setText } from '../core/dom.js';
+import { count, plural } from '../core/format.js';
+
+/**
+ * @typedef {'retry' | 'cancel'} Action
+ * @typedef {Record<string, string | number | null | undefined>} Filter the queue, the conditions, and `asOf` from their count
+ * @typedef {{ changed: number, isLast: boolean, error?: string, warnings?: string[] }} Line
+ */
+
+export const pastOf = { retry: 'retried', cancel: 'cancelled' };
+
+const effects = {
+  retry: 'A dead job gets all of its attempts again.',
+  cancel: 'A cancelled job cannot be retried.',
+};
+
+/**
+ * Changes the given jobs, or those of a filter, and fails unless all of them have changed.
+ * @param {Action} action
+ * @param {{ jobs?: object[], filter?: Filter }} selection
+ * @param {number} total the number of selected jobs
+ * @param {(changed: number) => void} [showProgress]
+ */
+export async function changeJobs(action, { jobs, filter = {} }, total, showProgress) {
+  /** @type {Line} */
+  let last = { changed: 0, isLast: false };
+  await postLines(`/live/jobs/${action}${query(filter)}`, { jobs }, line => {
+    last = line;
+    showProgress?.(last.changed);
+  });
+  last.warnings?.forEach(warning => toast(warning, 'warning'));
+  if (last.changed < total || last.error) {
+    const reason = last.error ?? (last.isLast ? 'the others changed after they were counted' : 'the connection was lost');
+    throw new Error(`${pastOf[action]} ${count(last.changed)} of ${plural(total, 'job')}; ${reason}`);
+  }
+}
+
+/**
+ * Asks with the number, and then changes the failed jobs that were counted.
+ * @param {HTMLElement} pressed
+ * @param {Action} action
+ * @param {Filter} filter
+ * @param {number} total
+ * @param {string} subject what the jobs have in common
+ */
+export async function changeCounted(pressed, action, filter, total, subject) {
+  const title = `${action === 'retry' ? 'Retry' : 'Cancel'} ${plural(total, 'job')}`;
+  const content = [h('p', { class: 'hint', text: `${effects[action]} Jobs that fail later are not included.` })];
+  if (!await confirm({ title: `${title}?`, text: subject, content, action: title, dismiss: 'Keep', isDanger: action === 'cancel' })) {
+    return;
+  }
+
+  const label = h('span');
+  const bar = h('progress', { max: total, 'aria-label': title });
+  const status = h('div', { class: 'toast news job-progress' }, label, bar);
+  const show = (/** @type {number} */ changed) => {
+    setText(label, `${count(changed)} of ${count(total)} ${pastOf[action]}`);
+    bar.setAttribute('value', String(changed));
+  };
+  show(0);
+  document.getElementById('toasts')?.append(status);
+  await perform(pressed, () => changeJobs(action, { filter }, total, show), () => `${pastOf[action]} ${plural(total, 'job')}`);
+  status.remove();
+}
+
+/**
+ * Counts the dead jobs of a queue, and then asks.
+ * @param {HTMLElement} pressed
+ * @param {Action} action
+ * @param {string} queue
+ */
+export async function changeDead(pressed, action, queue) {
+  const filter = { queue, state: 'dead' };
+  const counted = await get(`/live/causes${query(filter)}`).catch(error => toast(error.message, 'failed'));
+  if (counted?.count > 0) {
+    const subject = `All dead jobs of ${queue}, of ${plural(counted.causeCount, 'cause')}`;
+    await changeCounted(pressed, action, { ...filter, asOf: counted.asOf }, counted.count, subject);
+  } else if (counted) {
+    toast(`${queue} has no dead jobs`, 'news');
+  }
+}

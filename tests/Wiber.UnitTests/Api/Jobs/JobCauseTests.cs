@@ -1,0 +1,148 @@
+using System.Text.Json;
+using Wiber.Client;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
+using Wiber.Client.Security;
+using Wiber.Node.Api.Cluster;
+using Wiber.Node.Api.Jobs;
+using Wiber.Testing;
+using Wiber.Testing.Jobs;
+using Wiber.UnitTests.Api.Security;
+
+namespace Wiber.UnitTests.Api.Jobs;
+
+/// <summary>Counting, selecting and searching failed jobs, against a node that requires tokens.</summary>
+public sealed class JobCauseTests(GuardedNode node) : IClassFixture<GuardedNode>, IDisposable
+{
+    private readonly RunBench _admin = new(node.Http.BaseAddress!, node.TokenOf(ApiRole.Admin));
+    private readonly string _queue = $"q{Guid.NewGuid():n}";
+
+    private WiberClient Client => _admin.Client;
+
+    public void Dispose() => _admin.Dispose();
+
+    [Fact]
+    public async Task An_action_on_a_cause_changes_the_jobs_that_were_counted_and_no_later_ones()
+    {
+        await DeadJobs.CreateAsync(Client, _queue, 20);
+        JobCauseList counted = await Client.GetJobCausesAsync(_queue);
+        await _admin.StartAsync(_queue, "", "late");
+        await DeadJobs.EndAsync(Client, _queue, 1, _ => "customer c99 has no account");
+
+        Assert.Equal([$"12 × {DeadJobs.Offline}", $"7 × {DeadJobs.NoAccount}", $"1 × {DeadJobs.DiskFull}"],
+            counted.Causes.Select(each => $"{each}"));
+        Assert.Equal(("c18", "customer c18 has no account"), (counted.Causes[1].Job, counted.Causes[1].Error));
+        Assert.Equal(7, await Client.RetryFailedJobsAsync(_queue, counted.Filter with { Cause = counted.Causes[1].Id }));
+        Assert.Equal(12, await Client.CancelFailedJobsAsync(_queue, new JobFilter { Error = "DATABASE…offline" }));
+        Assert.Equal(["c19", "late"], (await Client.GetJobsAsync(_queue, "dead")).Jobs.Select(job => job.Id));
+    }
+
+    [Fact]
+    public async Task More_jobs_than_one_request_examines_are_counted_searched_and_named_by_the_problem()
+    {
+        const int Count = FailedJobScan.JobsPerRequest + 1_000;
+        await DeadJobs.CreateAsync(Client, _queue, Count);
+        string[] expected = [$"15600 × {DeadJobs.Offline}", $"10399 × {DeadJobs.NoAccount}", $"1 × {DeadJobs.DiskFull}"];
+
+        Assert.Equal(
+            JsonValueKind.String, (await _admin.GetAsync($"/v1/jobs/causes?queue={_queue}")).GetProperty("next").ValueKind);
+        Assert.Equal(expected, (await Client.GetJobCausesAsync(_queue)).Causes.Select(each => $"{each}"));
+        Assert.NotNull((await Client.SearchJobsAsync("c25999")).Next);
+        Assert.Equal(["c25999"], await SearchAsync(Client, "c25999"));
+        IReadOnlyList<JobCause>? named = null;
+        for (int calls = 0; named is null && calls <= 2 * Count / DeadCauseScan.JobsPerCall; calls++)
+        {
+            named = (await _admin.GetAsync("/v1/status")).Deserialize(WiberJsonContext.Default.NodeStatus)!.WorkProblems!
+                .Single(each => each.Name == _queue).Causes;
+        }
+
+        Assert.Equal(expected, named?.Select(each => $"{each}"));
+        Assert.Equal(1, await Client.RetryFailedJobsAsync(_queue, new JobFilter { Error = "disk" }));
+        await Client.DeleteGroupAsync(_queue);
+    }
+
+    [Fact]
+    public async Task The_causes_of_a_run_cover_its_queues_and_its_follow_up_is_retried_last()
+    {
+        (string first, string rows) = (await _admin.CreateQueueAsync("a"), await _admin.CreateQueueAsync("b"));
+        await _admin.StartAsync(first, "", "night");
+        await _admin.StartAsync(first, $"after={first}/night", "sum");
+        await _admin.StartAsync(rows, $"parent={first}/night", "ana", "bo");
+        await _admin.StartAsync(rows, "", "unrelated");
+        await DeadJobs.EndAsync(Client, first, 1, _ => null);
+        await DeadJobs.EndAsync(Client, rows, 3, _ => "offline");
+        await DeadJobs.EndAsync(Client, first, 1, _ => "offline");
+
+        JobCauseList counted = await Client.GetJobCausesAsync(null, new JobFilter { Run = $"{first}/night" });
+
+        Assert.Equal([(rows, 2), (first, 1)], counted.Causes.Select(each => (each.Queue, (int)each.Count)));
+        Assert.Equal(3, await Client.RetryFailedJobsAsync(null, counted.Filter));
+        Assert.Equal($"{first}/night", Assert.Single((await Client.GetJobsAsync(first)).Jobs).WaitsFor);
+    }
+
+    [Fact]
+    public async Task A_search_finds_a_part_of_an_id_a_key_or_an_error_once_and_failed_jobs_first()
+    {
+        await Client.CreateQueueAsync(_queue, new QueuePolicy { Attempts = 2, PauseMs = 3_600_000 });
+        OutgoingMessage job = OutgoingMessage.Text("zebra");
+        await Client.StartJobsAsync(
+            _queue, [job with { Id = "done-Zebra" }, job with { Id = "zebra-2" }, job with { Id = "e" },
+                job with { Id = "k", Key = "a zebra" }, job with { Id = "no" }]);
+        await DeadJobs.EndAsync(Client, _queue, 3, leased => leased.Offset == 0 ? null : "the zebra has escaped");
+
+        Assert.Equal(["zebra-2", "e", "done-Zebra", "k"], await SearchAsync(Client, "zebra"));
+        Assert.Equal(2, (await Client.GetJobCausesAsync(_queue, new JobFilter { State = "retrying" })).Count);
+        Assert.Equal(0, (await Client.GetJobCausesAsync(_queue, new JobFilter { State = "dead" })).Count);
+    }
+
+    [Fact]
+    public async Task A_token_sees_only_the_errors_of_the_jobs_that_it_may_read()
+    {
+        foreach (string queue in (string[])["bank-pay", "shop-pay"])
+        {
+            await Client.CreateQueueAsync(queue, new QueuePolicy { Attempts = 1 });
+            await _admin.StartAsync(queue, "", $"secret-{queue}", "other");
+            await DeadJobs.EndAsync(Client, queue, 2, _ => $"secret of {queue}");
+        }
+
+        using var shop = new RunBench(
+            node.Http.BaseAddress!, await node.AddTokenAsync(
+                "seller", ApiRole.Admin, TokenRights.Of(ApiRole.Admin, ["shop-*", "bank-*"], ["shop-*"])));
+        using var monitor = new RunBench(node.Http.BaseAddress!, node.TokenOf(ApiRole.Monitor));
+
+        Assert.Equal("secret of shop-pay", Assert.Single((await shop.Client.GetJobCausesAsync(null)).Causes).Text);
+        Assert.Equal(["secret-shop-pay", "other"], await SearchAsync(shop.Client, "secret"));
+        Assert.Equal(
+            "forbidden", (await Assert.ThrowsAsync<WiberApiException>(() => shop.Client.GetJobCausesAsync("bank-pay"))).Code);
+        Assert.Equal(
+            "forbidden", (await Assert.ThrowsAsync<WiberApiException>(() => monitor.Client.GetJobCausesAsync("shop-pay"))).Code);
+        foreach (string path in (string[])["/v1/jobs/causes", "/v1/jobs/search?text=secret", "/v1/status"])
+        {
+            await TestCluster.WaitUntilAsync(
+                async () => $"{await _admin.GetAsync(path)}".Contains("secret of bank", StringComparison.Ordinal), path);
+            Assert.DoesNotContain("secret", $"{await monitor.GetAsync(path)}", StringComparison.Ordinal);
+            Assert.DoesNotContain("bank", $"{await shop.GetAsync(path)}", StringComparison.Ordinal);
+        }
+    }
+
+    [Theory]
+    [InlineData("/v1/jobs/causes?state=done", "cannot be done")]
+    [InlineData("/v1/jobs/causes?cause=offline", "is not the ID of a cause")]
+    [InlineData("/v1/jobs/causes?after=1", "is not a cursor")]
+    [InlineData("/v1/jobs/causes?queue=absent", "does not exist")]
+    [InlineData("/v1/jobs/search", "specify \"text\"")]
+    public async Task Bad_input_is_rejected(string path, string detail) =>
+        Assert.Contains(detail, (await _admin.GetAsync(path)).GetProperty("detail").GetString(), StringComparison.Ordinal);
+
+    private static async Task<List<string?>> SearchAsync(WiberClient client, string text)
+    {
+        var ids = new List<string?>();
+        for (JobPage? page = null; page is not { Next: null };)
+        {
+            page = await client.SearchJobsAsync(text, page?.Next, limit: 1);
+            ids.AddRange(page.Jobs.Select(job => job.Id));
+        }
+
+        return ids;
+    }
+}
