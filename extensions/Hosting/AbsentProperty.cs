@@ -9,7 +9,7 @@ namespace Wiber.Client.Hosting;
 /// A property that a type has and a payload lacks. Either the sender's serializer omitted it, as with <c>WhenWritingNull</c>, or
 /// the sender's version of the type did not have it. A header lists the omitted ones, so that a reader can tell which.
 /// </summary>
-/// <param name="Path">The names that lead to the property. The items of an array share their paths.</param>
+/// <param name="Path">The names that lead to the property. The items of an array or dictionary share their paths.</param>
 /// <param name="Owner">The type that has the property.</param>
 /// <param name="Name">The property's name in JSON.</param>
 internal readonly record struct AbsentProperty(string Path, JsonTypeInfo Owner, string Name)
@@ -20,13 +20,19 @@ internal readonly record struct AbsentProperty(string Path, JsonTypeInfo Owner, 
 
     public static string Combine(string path, string name) => $"{path}/{Uri.EscapeDataString(name)}";
 
+    /// <summary>The path of a dictionary's values. A name's asterisk is escaped.</summary>
+    public static string EntriesOf(string path) => $"{path}/*";
+
     /// <summary>A property with [JsonIgnore] is listed without accessors.</summary>
     public static bool IsSerialized(JsonPropertyInfo property) => property is not { Get: null, Set: null };
 
-    public static List<AbsentProperty> List(JsonElement payload, JsonTypeInfo json)
+    /// <param name="payload">The payload.</param>
+    /// <param name="json">The metadata of its type.</param>
+    /// <param name="dictionaries">Receives the paths of the payload's dictionaries.</param>
+    public static List<AbsentProperty> List(JsonElement payload, JsonTypeInfo json, HashSet<string>? dictionaries = null)
     {
         var found = new List<AbsentProperty>();
-        Collect(payload, json.Type, json.Options, "", found);
+        Collect(payload, json.Type, json.Options, "", found, dictionaries);
         return found;
     }
 
@@ -43,7 +49,13 @@ internal readonly record struct AbsentProperty(string Path, JsonTypeInfo Owner, 
         var paths => paths.Split(' '),
     };
 
-    private static void Collect(JsonElement value, Type type, JsonSerializerOptions options, string path, List<AbsentProperty> found)
+    private static void Collect(
+        JsonElement value,
+        Type type,
+        JsonSerializerOptions options,
+        string path,
+        List<AbsentProperty> found,
+        HashSet<string>? dictionaries)
     {
         type = Nullable.GetUnderlyingType(type) ?? type;
         if (value.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)
@@ -57,14 +69,15 @@ internal readonly record struct AbsentProperty(string Path, JsonTypeInfo Owner, 
             case (JsonTypeInfoKind.Enumerable, JsonValueKind.Array):
                 foreach (JsonElement item in value.EnumerateArray())
                 {
-                    Collect(item, JobPayload.ItemOf(type), options, path, found);
+                    Collect(item, JobPayload.ItemOf(type), options, path, found, dictionaries);
                 }
 
                 break;
             case (JsonTypeInfoKind.Dictionary, JsonValueKind.Object):
+                dictionaries?.Add(path);
                 foreach (JsonProperty entry in value.EnumerateObject())
                 {
-                    Collect(entry.Value, JobPayload.ItemOf(type), options, Combine(path, entry.Name), found);
+                    Collect(entry.Value, JobPayload.ItemOf(type), options, EntriesOf(path), found, dictionaries);
                 }
 
                 break;
@@ -78,7 +91,7 @@ internal readonly record struct AbsentProperty(string Path, JsonTypeInfo Owner, 
                     }
                     else if (property.CustomConverter is null && inner.ValueKind is JsonValueKind.Object or JsonValueKind.Array)
                     {
-                        Collect(inner, property.PropertyType, options, Combine(path, property.Name), found);
+                        Collect(inner, property.PropertyType, options, Combine(path, property.Name), found, dictionaries);
                     }
                 }
 

@@ -198,6 +198,11 @@ internal sealed class ConsumerService : IHostedLifecycleService
                 dead.Topic,
                 failure.Reason);
         }
+        else if (failure is { Message.Job: not null, Pause: null, Exception: null })
+        {
+            // A job that is neither dead nor retried was cancelled.
+            _logger.LogInformation("Job {Place} stopped: {Reason}", place, failure.Reason);
+        }
         else
         {
             _logger.LogWarning(

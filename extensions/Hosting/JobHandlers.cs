@@ -58,7 +58,7 @@ internal sealed record JobHandler(Type Type, Func<TopicTypes, bool, ILogger, Bou
             var reader = new PayloadReader<T>(types.JsonOf<T>());
             Func<T, MessageContext, CancellationToken, Task> handle = create(types);
             var type = JobType.Of(typeof(T));
-            return new BoundJobHandler(type, reader.AcceptsAnyType, reader.Matches, reader.IsComplete, message =>
+            return new BoundJobHandler(type, reader.AcceptsAnyType, reader.Fits, reader.Matches, reader.IsComplete, message =>
             {
                 T job = reader.ReadJob(message, receivesNull);
                 foreach (string property in reader.ListNewlyMissing(message))
@@ -79,12 +79,14 @@ internal sealed record JobHandler(Type Type, Func<TopicTypes, bool, ILogger, Bou
 /// <summary>A handler with the JSON metadata of its type.</summary>
 /// <param name="Type">The names of the job type.</param>
 /// <param name="AcceptsAnyType">Whether the type has no properties of its own, as a string or a JsonElement.</param>
+/// <param name="Fits">Whether a payload can be read as the type.</param>
 /// <param name="Matches">Whether a payload has only properties of the type.</param>
 /// <param name="IsComplete">Whether a payload has every property of the type.</param>
 /// <param name="Read">Deserializes a payload, and throws <see cref="MessageFailedException"/> if it does not fit.</param>
 internal sealed record BoundJobHandler(
     JobType Type,
     bool AcceptsAnyType,
+    Func<Message, bool> Fits,
     Func<Message, bool> Matches,
     Func<Message, bool> IsComplete,
     Func<Message, MessageHandler> Read);

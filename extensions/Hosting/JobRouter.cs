@@ -7,9 +7,10 @@ namespace Wiber.Client.Hosting;
 
 /// <summary>Selects the handler of a job.</summary>
 /// <param name="handlers">The handlers of a worker.</param>
+/// <param name="types">The types that the host uses.</param>
 /// <param name="acceptsOtherNames">Whether the only handler also runs a job of another name whose payload fits.</param>
-/// <param name="logger">Receives a warning for each handler that is selected without a common name.</param>
-internal sealed class JobRouter(BoundJobHandler[] handlers, bool acceptsOtherNames, ILogger logger)
+/// <param name="logger">Receives a warning for each handler that is selected by a guess.</param>
+internal sealed class JobRouter(BoundJobHandler[] handlers, TopicTypes types, bool acceptsOtherNames, ILogger logger)
 {
     private readonly ConcurrentDictionary<string, bool> _warned = new(StringComparer.Ordinal);
 
@@ -17,7 +18,7 @@ internal sealed class JobRouter(BoundJobHandler[] handlers, bool acceptsOtherNam
     public BoundJobHandler? Find(Message job)
     {
         var type = JobType.Read(job);
-        BoundJobHandler[] named = type is null ? handlers : ListNamed(type);
+        BoundJobHandler[] named = type is null ? handlers : ListDeclared(type);
         if (named.Length > 0)
         {
             // Other front ends name no type, and 0.7.0 names no declaring type.
@@ -25,22 +26,15 @@ internal sealed class JobRouter(BoundJobHandler[] handlers, bool acceptsOtherNam
             return matching is [var single] ? single : null;
         }
 
-        if (Array.FindAll(handlers, each => each.Type.DiffersOnlyInNesting(type!) && each.Matches(job) && each.IsComplete(job))
-            is [var moved])
-        {
-            return moved;
-        }
-
-        // Another service can have its own copy of a type, in any declaring type.
-        if (ListNamesakes(type!) is [var copy] && type!.MayHaveCopy())
+        if (FindNamesake(job, type!) is { } copy)
         {
             if (_warned.TryAdd(copy.Type.Name, true))
             {
                 logger.LogWarning(
-                    "A job of the type {Type} runs in the handler of {Handler}, which is probably this service's copy of it. "
-                    + "To confirm that, add the job's type to the copy with [FormerJobName]",
-                    type.Name,
-                    copy.Type.Name);
+                    "A job of the type {Type} runs in the handler of {Handler}, which is probably this service's copy of it, or "
+                    + "the same type after a move. If so, add the job's type to it with [FormerJobName]; if not, rename one",
+                    Describe(type!),
+                    copy.Type.Origin!.Name);
             }
 
             return copy;
@@ -71,7 +65,7 @@ internal sealed class JobRouter(BoundJobHandler[] handlers, bool acceptsOtherNam
     }
 
     /// <summary>Whether a job names a type that this worker does not know, but another version of it may.</summary>
-    public bool HasUnknownType(Message job) => JobType.Read(job) is { } type && ListNamed(type).Length == 0;
+    public bool HasUnknownType(Message job) => JobType.Read(job) is { } type && ListDeclared(type).Length == 0;
 
     /// <summary>The error of a job for which <see cref="Find"/> returns null.</summary>
     public MessageFailedException Reject(Message job)
@@ -79,15 +73,53 @@ internal sealed class JobRouter(BoundJobHandler[] handlers, bool acceptsOtherNam
         string names = string.Join(", ", handlers.Select(handler => handler.Type.Name));
         return new(JobType.Read(job) switch
         {
-            { } type when ListNamed(type).Length == 0 =>
-                $"this worker has no handler for the job type {type.Name}, only for {names}; register one with AddWiberWorker, "
-                + (ListNamesakes(type) is [var namesake]
-                    ? $"or add [FormerJobName(\"{type.Name}\")] to {namesake.Type.Name} if that is the same job"
+            { } type when ListDeclared(type).Length == 0 =>
+                $"this worker has no handler for the job type {Describe(type)}, only for {names}; register one with AddWiberWorker, "
+                + (!type.HasRoleName && ListNamesakes(type) is [var namesake]
+                    ? $"or add [FormerJobName(\"{Describe(type)}\")] to {namesake.Type.Name} if that is the same job"
                     : "or add [FormerJobName] to a renamed type"),
             var type => $"the job names {(type is null ? "no type" : $"the ambiguous type {type.Name}")}, and its payload "
                 + $"does not match exactly one of {names}; send the type's name in the header {JobType.ShortNameHeader}",
         });
     }
+
+    /// <summary>The name of a job's type, with its namespace if a handler has the same name.</summary>
+    private string Describe(JobType type) =>
+        type.Origin is { } origin && Array.Exists(handlers, each => each.Type.Name == type.Name) ? origin.Name : type.Name;
+
+    /// <summary>
+    /// Guesses the handler of a type that a deploy has moved, or that of this service's copy of another service's type. A program
+    /// that has the job's exact type needs neither.
+    /// </summary>
+    private BoundJobHandler? FindNamesake(Message job, JobType type)
+    {
+        if (type.Origin is { } origin && types.Has(origin))
+        {
+            return null;
+        }
+
+        if (ListNamed(type) is [var inOtherNamespace])
+        {
+            return inOtherNamespace.Fits(job) ? inOtherNamespace : null;
+        }
+
+        if (Array.FindAll(handlers, each => each.Type.DiffersOnlyInNesting(type) && each.Matches(job) && each.IsComplete(job))
+            is [var moved])
+        {
+            return moved;
+        }
+
+        // In another version of one assembly, Orders.Delete and Customers.Delete are different jobs.
+        return ListNamesakes(type) is [var copy] && !type.HasRoleName && type.Origin is { } other && other.FindAssembly() is null
+            && copy.Fits(job)
+                ? copy
+                : null;
+    }
+
+    /// <summary>The named handlers, except one whose type only has the same name in another namespace.</summary>
+    private BoundJobHandler[] ListDeclared(JobType type) =>
+        Array.FindAll(ListNamed(type), each => type.Origin is null || each.Type.Name != type.Name
+            || each.Type.Origin!.FullName == type.Origin.FullName || each.Type.IsJoinedWith(type));
 
     private BoundJobHandler[] ListNamesakes(JobType type) =>
         Array.FindAll(handlers, each => each.Type.DiffersOnlyInDeclaringTypes(type));

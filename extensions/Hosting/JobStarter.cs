@@ -168,7 +168,8 @@ public sealed class JobStarter : IJobStarter
     {
         JsonTypeInfo<T> json = _types.JsonOf<T>();
         IEnumerable<ChildJob> children = jobs.Select(job => new ChildJob(
-            JobPayload.Write(job, json, _client.Report), earlier => JobPayload.IsEarlierVersion(earlier, job.Value, json)));
+            JobPayload.Write(job, json, _client.Report),
+            earlier => (job.Id is not null || earlier.Key == job.Key) && JobPayload.IsEarlierVersion(earlier, job.Value, json)));
         return CallAsync(queue, () => _client.StartInRunAsync(queue, parent, children, cancellationToken), cancellationToken);
     }
 

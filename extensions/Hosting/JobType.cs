@@ -7,23 +7,27 @@ using Wiber.Client.Messages;
 namespace Wiber.Client.Hosting;
 
 /// <summary>
-/// The names of a job's type. They have no namespace, so that a type can move, and another service can have its own copy.
+/// The names of a job's type. They have no namespace, so that a type can move, and another service can have its own copy. Only
+/// the name of a role, such as Command, has the last part of it.
 /// </summary>
 /// <param name="ShortName">The oldest name without declaring types. It is the only name that a worker of 0.7.0 reads.</param>
 /// <param name="Names">
 /// The current name and the former ones, with declaring types. Empty if the sender has specified none.
 /// </param>
-/// <param name="Assembly">The name of the assembly that declares the type, or null if the sender has specified none.</param>
-internal sealed partial record JobType(string ShortName, string[] Names, string? Assembly)
+/// <param name="Origin">The sender's exact type, or null if the sender has specified none.</param>
+internal sealed partial record JobType(string ShortName, string[] Names, TypeOrigin? Origin)
 {
     public const string ShortNameHeader = "wiber-job-type";
 
     private const string NamesHeader = "wiber-job-type-names";
-    private const string AssemblyHeader = "wiber-job-assembly";
+    private const string OriginHeader = "wiber-job-origin";
 
     private static readonly ConcurrentDictionary<Type, JobType> Known = new();
 
     public string Name => Names.FirstOrDefault() ?? ShortName;
+
+    /// <summary>Whether the name, such as Command, leaves the meaning to the declaring type or the namespace.</summary>
+    public bool HasRoleName => RoleName().IsMatch(Shorten(Name));
 
     /// <exception cref="InvalidOperationException">A former name is invalid.</exception>
     public static JobType Of(Type type) => Known.GetOrAdd(type, static type =>
@@ -32,7 +36,7 @@ internal sealed partial record JobType(string ShortName, string[] Names, string?
         return new JobType(
             Shorten(oldest),
             [.. ListFormerNames(type).Prepend(Format(type, usesFormerNames: false)).Append(oldest).Distinct()],
-            FindAssembly(type));
+            TypeOrigin.Of(type));
     });
 
     /// <summary>Returns null for a job that names no type.</summary>
@@ -40,13 +44,13 @@ internal sealed partial record JobType(string ShortName, string[] Names, string?
         ? new(
             name,
             job.FindHeader(NamesHeader)?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [],
-            job.FindHeader(AssemblyHeader))
+            TypeOrigin.Parse(job.FindHeader(OriginHeader)))
         : null;
 
     public OutgoingMessage AddTo(OutgoingMessage job) => job.WithHeaders(
         new MessageHeader(ShortNameHeader, ShortName),
         new MessageHeader(NamesHeader, string.Join(' ', Names)),
-        new MessageHeader(AssemblyHeader, Assembly ?? ""));
+        new MessageHeader(OriginHeader, $"{Origin}"));
 
     /// <summary>Whether a job has this type, as far as its headers tell.</summary>
     public bool Includes(JobType job) => job.Names.Length > 0
@@ -59,20 +63,15 @@ internal sealed partial record JobType(string ShortName, string[] Names, string?
     public bool DiffersOnlyInDeclaringTypes(JobType other) =>
         Names.Select(Shorten).Intersect(other.Names.Select(Shorten)).Any();
 
-    /// <summary>
-    /// Whether a type of this program with other declaring types can be a copy of this one. A program needs no copy from an
-    /// assembly that it has, so there Orders.Delete and Customers.Delete are different jobs. And a name such as Command leaves
-    /// the meaning to the declaring type.
-    /// </summary>
-    public bool MayHaveCopy() => !string.IsNullOrEmpty(Assembly) && !RoleName().IsMatch(Shorten(Name))
-        && !Array.Exists(
-            AppDomain.CurrentDomain.GetAssemblies(),
-            each => each.FullName?.StartsWith($"{Assembly},", StringComparison.Ordinal) == true);
+    /// <summary>Whether one type lists the other's full name as a former name.</summary>
+    public bool IsJoinedWith(JobType other) =>
+        Names.Skip(1).Contains(other.Origin?.Name) || other.Names.Skip(1).Contains(Origin?.Name);
 
-    /// <summary>A collection is declared where its items are.</summary>
-    private static string? FindAssembly(Type type) => type.IsArray || type is { IsGenericType: true, IsNested: false }
-        ? FindAssembly(JobPayload.ItemOf(type))
-        : type.Assembly.GetName().Name;
+    /// <summary>The last part of the namespace, unless that only names the program.</summary>
+    private static string? FindFeature(Type type) =>
+        type.Namespace is { } space && !$"{type.Assembly.GetName().Name}.".StartsWith($"{space}.", StringComparison.Ordinal)
+            ? space.Split('.')[^1]
+            : null;
 
     private static string Shorten(string name) => DeclaringTypes().Replace(name, "");
 
@@ -102,6 +101,11 @@ internal sealed partial record JobType(string ShortName, string[] Names, string?
         string name = type.IsGenericType
             ? $"{type.Name.Split('`')[0]}<{string.Join(',', arguments)}>"
             : type.Name;
+        if (!type.IsNested && RoleName().IsMatch(type.Name) && FindFeature(type) is { } feature)
+        {
+            return $"{feature}.{name}";
+        }
+
         for (Type? outer = type.DeclaringType; outer is not null; outer = outer.DeclaringType)
         {
             name = $"{outer.Name.Split('`')[0]}.{name}";

@@ -75,6 +75,20 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
         throw new MessageFailedException($"the payload does not fit the job type {JobType.Of(typeof(T)).Name}: {problem}");
     }
 
+    public bool Fits(Message message)
+    {
+        try
+        {
+            ReadJob(message, receivesNull: false);
+            return true;
+        }
+        catch (Exception error) when (error is MessageFailedException or ArgumentException)
+        {
+            // A constructor can reject the payload of another type.
+            return false;
+        }
+    }
+
     /// <summary>Whether a payload fits the type, and has no other properties.</summary>
     public bool Matches(Message message) => Fits(message) && (AcceptsAnyType || ListNames(message).All(_properties.Contains));
 
@@ -138,20 +152,6 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
     }
 
     private static string Join(IEnumerable<string> names) => string.Join(", ", names.Take(ShownNamesMax).DefaultIfEmpty("none"));
-
-    private bool Fits(Message message)
-    {
-        try
-        {
-            ReadJob(message, receivesNull: false);
-            return true;
-        }
-        catch (Exception error) when (error is MessageFailedException or ArgumentException)
-        {
-            // A constructor can reject the payload of another type.
-            return false;
-        }
-    }
 
     /// <summary>A missing or an extra property alone is no mismatch, because a deploy can add or remove one.</summary>
     private string? FindMismatch(Message message)

@@ -13,9 +13,11 @@ internal sealed class PayloadVersions
     /// <summary>The paths of the current type's properties that the converted payload lacks.</summary>
     private readonly HashSet<string> _absent;
 
+    private readonly HashSet<string> _dictionaries = [];
+
     private PayloadVersions(Message earlier, JsonElement converted, JsonTypeInfo json)
     {
-        _absent = [.. AbsentProperty.List(converted, json).Select(each => each.Path)];
+        _absent = [.. AbsentProperty.List(converted, json, _dictionaries).Select(each => each.Path)];
 
         // Without a list, each of them may have existed, and accepting a value for it would drop a different child.
         _omitted = AbsentProperty.ReadOmitted(earlier) is { } listed ? [.. listed] : _absent;
@@ -70,7 +72,7 @@ internal sealed class PayloadVersions
                 foreach (string name in ((JsonElement[])[stored, converted, current])
                     .SelectMany(each => each.EnumerateObject()).Select(each => each.Name).Distinct())
                 {
-                    string inner = AbsentProperty.Combine(path, name);
+                    string inner = _dictionaries.Contains(path) ? AbsentProperty.EntriesOf(path) : AbsentProperty.Combine(path, name);
                     difference |= (Find(stored, name), Find(converted, name), Find(current, name)) switch
                     {
                         ({ } earlier, { } read, { } now) => Compare(earlier, read, now, inner),

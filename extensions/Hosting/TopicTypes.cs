@@ -62,6 +62,9 @@ internal sealed class TopicTypes
     /// <summary>Whether this service has itself written or read a job's type.</summary>
     public bool HasUsed(JobType job) => _used.Any(each => JobType.Of(each.Key).Name == job.Name);
 
+    /// <summary>Whether this service has the exact type of a job. A native program finds only some types by their names.</summary>
+    public bool Has(TypeOrigin origin) => _used.Any(each => JobType.Of(each.Key).Origin == origin) || origin.IsInThisProgram();
+
     /// <exception cref="InvalidOperationException">No context has the type.</exception>
     public JsonTypeInfo<T> JsonOf<T>()
     {

@@ -8,7 +8,8 @@ namespace Wiber.Client.Hosting;
 /// Leaves the jobs of a type that a worker does not know to the other workers, which may be of another version. A postponement
 /// uses no attempt. The cluster does not know the workers' types, so a job that keeps returning fails after a grace period.
 /// </summary>
-internal sealed class UnknownJobs(WiberClient client, string queue, TopicTypes types, DeployTiming timing, ILogger logger)
+internal sealed class UnknownJobs(
+    WiberClient client, string queue, TopicTypes types, QueueSharing sharing, DeployTiming timing, ILogger logger)
 {
     private const int TrackedJobsMax = 100_000;
     private const int LoggedTypesMax = 1_000;
@@ -23,7 +24,7 @@ internal sealed class UnknownJobs(WiberClient client, string queue, TopicTypes t
     private readonly long _createdAt = client.Time.GetTimestamp();
     private TimeSpan _prunedAt;
     private TimeSpan? _countedAt;
-    private bool? _wasAlwaysAlone;
+    private bool _isCounted;
     private TimeSpan? _othersIdleSince;
 
     private TimeSpan Now => client.Time.GetElapsedTime(_createdAt);
@@ -49,7 +50,7 @@ internal sealed class UnknownJobs(WiberClient client, string queue, TopicTypes t
             age = now - seen.First;
             bool isOver = age >= timing.BusyGrace
                 || (age >= timing.SharedGrace && now - _othersIdleSince >= timing.SharedGrace)
-                || (age >= timing.SoleGrace && isOwnType && _wasAlwaysAlone == true);
+                || (age >= timing.SoleGrace && isOwnType && _isCounted && !sharing.WasShared(queue));
             if (_jobs.Count < TrackedJobsMax || age > TimeSpan.Zero)
             {
                 _jobs[(job.Partition, job.Offset)] = new Sighting(seen.First, now, isOver ? job.Attempt : seen.FailedAttempt);
@@ -95,22 +96,13 @@ internal sealed class UnknownJobs(WiberClient client, string queue, TopicTypes t
             _countedAt = Now;
         }
 
-        (bool? isAlone, bool areOthersIdle) = (null, false);
-        try
-        {
-            GroupDescription group = await client.GetGroupAsync(queue, cancellationToken).ConfigureAwait(false);
+        GroupDescription? group = await sharing.ObserveAsync(queue, cancellationToken).ConfigureAwait(false);
 
-            // This worker is running the job that it is about to postpone.
-            (isAlone, areOthersIdle) = (group.Members.Count <= 1, group.Members.Count(each => each.Running > 0) <= 1);
-        }
-        catch (WiberApiException)
-        {
-            // Without a count, the longest grace period applies.
-        }
-
+        // This worker is running the job that it is about to postpone. Without a count, the longest grace period applies.
+        bool areOthersIdle = group?.Members.Count(each => each.Running > 0) <= 1;
         lock (_jobs)
         {
-            _wasAlwaysAlone = _wasAlwaysAlone == false ? false : isAlone;
+            _isCounted = group is not null;
             _othersIdleSince = areOthersIdle ? _othersIdleSince ?? Now : null;
         }
     }
@@ -138,6 +130,9 @@ internal sealed record DeployTiming
 
     /// <summary>A worker that tracks too many jobs of unknown types forgets those that have not returned for this long.</summary>
     public TimeSpan ForgetAfter { get; init; } = TimeSpan.FromHours(1);
+
+    /// <summary>The interval of <see cref="QueueSharing"/>.</summary>
+    public TimeSpan SharingCheck { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The interval of the <see cref="ScheduleWatch"/>.</summary>
     public TimeSpan ScheduleCheck { get; init; } = TimeSpan.FromSeconds(10);

@@ -160,6 +160,8 @@ public static class WiberConsumerExtensions
         services.AddSingleton(worker);
         AddService(services, provider => DescribeWorker(worker, types, provider));
         AddScheduleWatch(services);
+        services.TryAddSingleton<QueueSharing>();
+        services.AddHostedService(provider => provider.GetRequiredService<QueueSharing>());
         return services;
     }
 
@@ -178,9 +180,11 @@ public static class WiberConsumerExtensions
 
         Func<Message, MessageHandler?> Bind(ILogger logger)
         {
-            var router = new JobRouter(worker.Bind(types, logger), acceptsOtherNames: declaration is null, logger);
-            var unknown = new UnknownJobs(
-                provider.GetRequiredService<WiberClient>(), worker.Queue, types, provider.GetRequiredService<DeployTiming>(), logger);
+            var router = new JobRouter(worker.Bind(types, logger), types, acceptsOtherNames: declaration is null, logger);
+            QueueSharing sharing = provider.GetRequiredService<QueueSharing>();
+            sharing.Watch(worker.Queue);
+            DeployTiming timing = provider.GetRequiredService<DeployTiming>();
+            var unknown = new UnknownJobs(provider.GetRequiredService<WiberClient>(), worker.Queue, types, sharing, timing, logger);
             provider.GetRequiredService<ScheduleWatch>().AddWorker(worker.Queue, router);
             return job => router.Find(job)?.Read(job) ?? (async (_, stop) =>
             {

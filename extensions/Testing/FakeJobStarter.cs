@@ -3,6 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Hosting;
+using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 
 namespace Wiber.Client.Testing;
@@ -23,8 +24,8 @@ public sealed class FakeJobStarter : IJobStarter
     /// <summary>The jobs by their queue, and their ID or their position among their siblings.</summary>
     private readonly Dictionary<(string Queue, object Identity), (int Offset, object? Content)> _stored = [];
 
-    /// <summary>Each attempt of a parent counts its children without an ID again.</summary>
-    private readonly Dictionary<(string Queue, ParentJob Attempt), int> _positions = [];
+    /// <summary>Each attempt of a parent counts its children without an ID again, for each type.</summary>
+    private readonly Dictionary<(string Queue, ParentJob Attempt, Type? Type), int> _positions = [];
 
     /// <summary>Gets the jobs in the order of their starts.</summary>
     public IReadOnlyList<FakeJob> Jobs
@@ -110,6 +111,23 @@ public sealed class FakeJobStarter : IJobStarter
             : Task.FromResult(result);
     }
 
+    /// <summary>Rejects what every cluster rejects.</summary>
+    private static void RequireValid(string queue, OutgoingMessage job)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(queue);
+        if (!TopicName.TryValidate(queue, out _))
+        {
+            throw new WiberApiException(WiberErrorCodes.UnknownGroup, 404, $"no queue can be named \"{queue}\"; {TopicName.Rule}");
+        }
+
+        var batch = new MessageBatchWriter();
+        batch.Begin(queue);
+        if (!batch.TryAdd(job.ToContent(), out MessageBatchError error))
+        {
+            throw new WiberApiException("invalid_message", 400, new MessageBatchProblem(error, Position: 0).ToString());
+        }
+    }
+
     /// <summary>Returns a value that is equal for payloads with the same content, even if they hold lists.</summary>
     private static object? ReadContent(object? payload)
     {
@@ -166,7 +184,7 @@ public sealed class FakeJobStarter : IJobStarter
 
     private JobHandle Record(string queue, object? payload, string? key, string? id, TimeSpan? delay, ParentJob? parent)
     {
-        ArgumentException.ThrowIfNullOrEmpty(queue);
+        RequireValid(queue, new OutgoingMessage { Payload = default, Id = id, Key = key });
         string? parentName = null;
         if (parent is not null)
         {
@@ -178,15 +196,16 @@ public sealed class FakeJobStarter : IJobStarter
             id = id is null ? null : $"{parentId}/{id}";
         }
 
-        object? content = ReadContent(payload);
+        Type? type = payload?.GetType();
+        object content = (type, id is null ? key : null, ReadContent(payload));
         lock (_jobs)
         {
             string storedId = id ?? $"{_jobs.Count + 1}.0";
             object identity = storedId;
             if (id is null && parent is not null)
             {
-                int position = _positions[(queue, parent)] = _positions.GetValueOrDefault((queue, parent)) + 1;
-                identity = (parentName, parent.WaitsForRun, position);
+                int position = _positions[(queue, parent, type)] = _positions.GetValueOrDefault((queue, parent, type)) + 1;
+                identity = (parentName, parent.WaitsForRun, type, position);
             }
 
             bool isNew = _stored.TryAdd((queue, identity), (_jobs.Count, content));
@@ -212,6 +231,7 @@ public sealed class FakeJobStarter : IJobStarter
                 Offset = offset,
                 Id = _jobs[offset].Id,
                 Duplicate = !isNew,
+                Cancelled = parent is null && Describe(_jobs[offset]).Status is JobStatus.Cancelling or JobStatus.Cancelled,
                 PayloadDiffers = !Equals(content, storedContent),
             });
         }

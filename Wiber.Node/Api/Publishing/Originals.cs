@@ -46,7 +46,7 @@ internal sealed class Originals(MessageBroker broker)
     public DateTimeOffset? FindDueTime(ApplyOutcome outcome, MessageOutcome message) =>
         _dueTimes.TryGetValue((outcome.Topic, message.Partition, message.Offset), out DateTimeOffset due) ? due : null;
 
-    /// <summary>Whether the original of a message still exists, and has another payload.</summary>
+    /// <summary>Whether the original of a message still exists, and has another payload, or is another child.</summary>
     public bool PayloadDiffers(int part, int position) => _different?.Contains((part, position)) == true;
 
     /// <summary>Reads the messages of a topic that will make delayed messages duplicates on delivery.</summary>
@@ -63,12 +63,17 @@ internal sealed class Originals(MessageBroker broker)
     {
         var duplicates = new List<Duplicate>();
         MessageBatchReader batch = outcome.OpenBatch();
+        bool areChildren = RunLink.IsIn(outcome.OpenBatch());
         while (batch.MoveNext())
         {
             if (findOriginal(batch.Position) is var (partition, offset))
             {
                 byte[]? payload = batch.Current.IsPayloadNull ? null : batch.Current.Payload.ToArray();
-                duplicates.Add(new Duplicate(topic, partition, offset, (part, batch.Position), payload));
+                duplicates.Add(new Duplicate(topic, partition, offset, (part, batch.Position), payload)
+                {
+                    Type = areChildren ? JobTypeNames.Read(batch.Current) : null,
+                    Key = areChildren && batch.Current.Id.IsEmpty ? batch.Current.Key.ToArray() : null,
+                });
             }
         }
 
@@ -122,6 +127,13 @@ internal sealed class Originals(MessageBroker broker)
         string? normalized = null;
         foreach (Duplicate duplicate in duplicates)
         {
+            if ((duplicate.Key is { } key && !original.Key.SequenceEqual(key))
+                || (duplicate.Type is { } type && JobTypeNames.Read(original)?.IsSameAs(type) == false))
+            {
+                (_different ??= []).Add(duplicate.InRequest);
+                continue;
+            }
+
             if (original.IsPayloadNull == (duplicate.Payload is null) && original.Payload.SequenceEqual(duplicate.Payload))
             {
                 continue;
@@ -136,5 +148,12 @@ internal sealed class Originals(MessageBroker broker)
     }
 
     /// <summary>A message of the request, with the position of its original.</summary>
-    private sealed record Duplicate(string Topic, int Partition, long Offset, (int Part, int Position) InRequest, byte[]? Payload);
+    private sealed record Duplicate(string Topic, int Partition, long Offset, (int Part, int Position) InRequest, byte[]? Payload)
+    {
+        /// <summary>The type of a child, or null.</summary>
+        public JobTypeNames? Type { get; init; }
+
+        /// <summary>The key of a child that only its position identifies, or null.</summary>
+        public byte[]? Key { get; init; }
+    }
 }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Text;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Jobs.Runs;
@@ -86,6 +87,9 @@ internal sealed class ChildPlan
     /// <summary>By lane.</summary>
     public SortedDictionary<long, SiblingCount> Siblings { get; } = [];
 
+    /// <summary>The numbers of the type names that the run did not know.</summary>
+    public OrderedDictionary<KeyHash, long> TypeNumbers { get; } = [];
+
     private MessageOutcome Place(StoredRun? run, JobId first, Child child)
     {
         KeyHash identity = child.Id ?? TakePosition(run, first.Partition, child);
@@ -113,6 +117,14 @@ internal sealed class ChildPlan
     {
         long lane =
             (JobRows.ScopeOf(child.Arrival.Key == 0 ? partition with { Partition = -1 } : partition) << 1) | (Link.Waits ? 1L : 0);
+
+        // Each type has its own positions, so that a deploy can add or remove one. A run that has counted all types together
+        // continues to.
+        if (child.TypeNames is { } names && (run is null || _runs.FindSiblings(run, lane, _at) is null))
+        {
+            lane = unchecked((long)LogHash.Mix((ulong)NumberType(run, partition.Topic, names), (ulong)lane));
+        }
+
         if (!Siblings.TryGetValue(lane, out SiblingCount count))
         {
             SiblingCount last = (run is null ? null : _runs.FindSiblings(run, lane, _at)) ?? default;
@@ -127,10 +139,29 @@ internal sealed class ChildPlan
         // An id is text, so it cannot start with these bytes.
         return KeyHash.Of(partition.Topic, MemoryMarshal.AsBytes<long>([-1, lane, count.Next]));
     }
+
+    /// <summary>All names of a type share a number, so a renamed type keeps its positions, also without its former name.</summary>
+    private long NumberType(StoredRun? run, int topic, string[] names)
+    {
+        long? Find(KeyHash name) => TypeNumbers.TryGetValue(name, out long added) ? added
+            : run is null ? null
+            : _runs.FindTypeNumber(run, name);
+
+        // Neither an id nor a position starts with this byte.
+        KeyHash[] hashes = Array.ConvertAll(names, name => KeyHash.Of(topic, [0xfe, .. Encoding.UTF8.GetBytes(name)]));
+        long number = hashes.Select(Find).FirstOrDefault(each => each is not null) ?? unchecked((long)hashes[0].Low);
+        foreach (KeyHash name in hashes.Where(each => Find(each) is null))
+        {
+            TypeNumbers.Add(name, number);
+        }
+
+        return number;
+    }
 }
 
 /// <summary>A message of a batch with a <see cref="RunLink"/>.</summary>
 /// <param name="Id">The hash of its id, or null if it has none.</param>
 /// <param name="Arrival">Its job, without a position.</param>
 /// <param name="Checksum">That of its payload.</param>
-internal readonly record struct Child(KeyHash? Id, JobArrival Arrival, uint Checksum);
+/// <param name="TypeNames">The names of its type, at least one; or null if its position does not depend on them.</param>
+internal readonly record struct Child(KeyHash? Id, JobArrival Arrival, uint Checksum, string[]? TypeNames);

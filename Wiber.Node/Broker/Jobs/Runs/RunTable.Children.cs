@@ -24,6 +24,12 @@ internal sealed partial class RunTable
     public void AddChild(StoredRun run, KeyHash identity, JobId message, uint checksum) =>
         Set(KeyOf(run, identity), [.. FieldWriter.Encode(message.Write), .. Encode(checksum)]);
 
+    /// <summary>The number that selects the lanes of a type, or null if no child without an id has had this name.</summary>
+    public long? FindTypeNumber(StoredRun run, KeyHash name) =>
+        _table.Find(KeyOf(run, name)) is { } value ? new FieldReader(value).ReadInt64() : null;
+
+    public void AddTypeNumber(StoredRun run, KeyHash name, long number) => Set(KeyOf(run, name), Encode(number));
+
     /// <summary>The count of a lane after the last entry up to an index, or null.</summary>
     public SiblingCount? FindSiblings(StoredRun run, long lane, LogIndex through)
     {

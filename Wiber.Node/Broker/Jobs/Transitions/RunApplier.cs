@@ -29,6 +29,11 @@ internal sealed class RunApplier(GroupStep step)
             Runs.AddSiblings(run, lane, count);
         }
 
+        foreach ((KeyHash name, long number) in plan.TypeNumbers)
+        {
+            Runs.AddTypeNumber(run, name, number);
+        }
+
         foreach ((KeyHash identity, (JobId id, Child child)) in plan.Added)
         {
             Runs.AddChild(run, identity, id, child.Checksum);

@@ -284,6 +284,7 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
     [InlineData("Producer.Order", "Producer", """{"id":7,"note":"tea"}""", true)]
     [InlineData("Producer.Order", "Producer", """{"id":7,"price":5}""", true)]
     [InlineData("Order", "Producer", """{"id":7}""", true)]
+    [InlineData("Producer.Order", "Producer", """{"price":5}""", false)]
     [InlineData("Producer.Order", null, """{"id":7,"note":"tea"}""", false)]
     [InlineData("DeleteOrder.Command", "Producer", """{"id":7}""", false)]
     public async Task A_job_of_another_service_reaches_the_nested_copy_of_its_type(
@@ -292,14 +293,14 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
         Timing = new() { SharedGrace = TimeSpan.Zero };
         await StartAsync(wiber => Declare(wiber)
             .AddWiberWorker<Consumer.Order>(Queue, RecordAsync).AddWiberWorker<ShipOrder.Command>(Queue, RecordAsync));
-        var sent = new JobType(type.Split('.')[^1], [type], otherAssembly ?? JobType.Of(typeof(Consumer.Order)).Assembly);
+        var sent = new JobType(type.Split('.')[^1], [type], new(type, otherAssembly ?? typeof(Bill).Assembly.GetName().Name!));
 
         QueueJob job = await RunAsync(sent.AddTo(payload));
 
         Assert.Equal((isCopy ? "done" : "dead", isCopy ? 1 : 0), (job.State, Handled.Count));
         Assert.True(isCopy
             ? HasLogged("probably this service's copy")
-            : job.LastError!.Contains($"[FormerJobName(\"{type}\")]", StringComparison.Ordinal));
+            : job.LastError!.Contains($"[FormerJobName(\"{type}\")]", StringComparison.Ordinal) != sent.HasRoleName);
     }
 
     [Fact]

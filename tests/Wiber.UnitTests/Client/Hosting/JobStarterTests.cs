@@ -66,6 +66,23 @@ public sealed class JobStarterTests(SingleNode node) : HostedJobBench(node)
         Assert.True((await jobs.StartAsync(Queue, 1, id: "p")).Published is { Duplicate: true, PayloadDiffers: true });
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_invalid_start_is_rejected_and_a_cancelled_id_is_reported(bool isFake)
+    {
+        await StartAsync(wiber => Declare(wiber));
+        IJobStarter jobs = isFake ? new FakeJobStarter() : Jobs;
+        await jobs.StartAsync(Queue, 0, id: "p");
+        await jobs.CancelAsync(Queue, "p");
+
+        WiberApiException id = await Assert.ThrowsAsync<WiberApiException>(() => jobs.StartAsync(Queue, 0, id: ""));
+        WiberApiException queue = await Assert.ThrowsAsync<WiberApiException>(() => jobs.StartAsync("no such!", 0));
+
+        Assert.Equal(("invalid_message", WiberErrorCodes.UnknownGroup), (id.Code, queue.Code));
+        Assert.True((await jobs.StartAsync(Queue, 0, id: "p")).Published is { Duplicate: true, Cancelled: true });
+    }
+
     [Fact]
     public async Task A_run_is_retried_and_cancelled_after_its_first_job_is_gone()
     {

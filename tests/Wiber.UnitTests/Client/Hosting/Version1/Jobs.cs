@@ -7,3 +7,7 @@ internal sealed record Summary(string Month);
 internal sealed record Letter(string? Note, Line[] Lines, Dictionary<string, Line> Extras);
 
 internal sealed record Line(int Number);
+
+internal sealed record Sync(int Id);
+
+internal sealed record Command(int Id);

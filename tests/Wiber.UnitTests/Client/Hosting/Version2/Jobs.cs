@@ -6,7 +6,8 @@ namespace Wiber.UnitTests.Client.Hosting.Version2;
 [FormerJobName("Invoice")]
 internal sealed record Bill(int Number, string? Currency = "EUR");
 
-/// <summary>With a new property.</summary>
+/// <summary>With a new property. Unlike a real deploy, this assembly has both versions, so they need to be joined.</summary>
+[FormerJobName("Wiber.UnitTests.Client.Hosting.Version1.Summary")]
 internal sealed record Summary(string Month, int Copies);
 
 /// <summary>A new type.</summary>
@@ -16,3 +17,8 @@ internal sealed record Audit(string Month);
 internal sealed record Letter(string? Note, Line[] Lines, Dictionary<string, Line> Extras, string? Sender);
 
 internal sealed record Line(int Number, string? Note);
+
+/// <summary>Another job than its namesake.</summary>
+internal sealed record Sync(int Id);
+
+internal sealed record Command(int Id);
