@@ -55,6 +55,25 @@ public sealed class RerunTests
     }
 
     [Fact]
+    public void Children_that_were_counted_together_before_an_upgrade_keep_their_positions()
+    {
+        using var bench = new JobBench(ClusterVersion.JobRows);
+        int StartChildren() => bench.Node.Start(
+            0,
+            [.. ((string[])["Line", "Invoice"]).Select(type => new TestMessage("7") { Headers = [new("wiber-job-type", type)] })],
+            parent: new($"{ModelWorld.Queue}/night", 0, 0, false)).StoredCount;
+        bench.Start("night");
+        bench.LeaseAll();
+        Assert.Equal(2, StartChildren());
+        bench.Fail("night");
+
+        bench.Node.Apply(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero));
+
+        Assert.Equal((ClusterVersion.Newest, "night"), (bench.Node.Broker.ClusterVersion, bench.LeaseAll()));
+        Assert.Equal(0, StartChildren());
+    }
+
+    [Fact]
     public void A_follow_up_keeps_its_counts_while_no_job_of_its_run_runs_again()
     {
         using JobBench bench = RunUntilTheJob("follow-up");

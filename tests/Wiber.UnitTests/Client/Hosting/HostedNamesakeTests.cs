@@ -130,7 +130,7 @@ public sealed class HostedNamesakeTests(SingleNode node) : HostedJobBench(node)
     {
         Timing = new() { SoleGrace = TimeSpan.Zero, SharingCheck = TimeSpan.FromMilliseconds(50) };
         IHost other = await StartAsync(wiber => Declare(wiber).AddWiberWorker<Gift>(Queue, RecordAsync));
-        IHost host = await StartAsync(wiber => Declare(wiber).AddWiberWorker<int>(Queue, RecordAsync));
+        IHost host = await StartAsync(wiber => Declare(wiber).AddWiberWorker<Version1.Sync>(Queue, RecordAsync));
         await WaitUntilAsync(() => Task.FromResult(host.Services.GetRequiredService<QueueSharing>().WasShared(Queue)));
         await other.StopAsync();
 

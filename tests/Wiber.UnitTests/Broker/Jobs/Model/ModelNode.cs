@@ -86,8 +86,15 @@ internal sealed class ModelNode : IClockSource, IDisposable
             DelaysInPlace = Broker.Supports(ClusterFeature.JobRows),
             Parent = parent is null ? null : new JobParent(Broker, parent),
         };
-        MessageJsonReader.ReadDocument(
-            JsonSerializer.SerializeToUtf8Bytes(jobs.Select(job => new { job.Payload, job.Id, job.Key, delayMs }), RequestJson), batch);
+        var request = jobs.Select(job => new
+        {
+            job.Payload,
+            job.Id,
+            job.Key,
+            delayMs,
+            Headers = job.Headers.Length == 0 ? null : job.Headers.ToDictionary(each => each.Name, each => each.FindText()),
+        });
+        MessageJsonReader.ReadDocument(JsonSerializer.SerializeToUtf8Bytes(request, RequestJson), batch);
         return Apply(Log.Append(batch.Seal(0).Proposal));
     }
 
