@@ -79,20 +79,23 @@ public sealed partial class WiberClient
     internal void Report(string line) => _options.Report?.Invoke(line);
 
     /// <summary>Publishes jobs with quorum acks. The node rejects them unless the queue is declared.</summary>
+    internal Task<IReadOnlyList<PublishAnswer>> PublishJobsAsync(
+        string queue, ParentJob? parent, IReadOnlyList<OutgoingMessage> jobs, CancellationToken cancellationToken) =>
+        PublishJobsAsync(queue, parent, jobs, partition: null, cancellationToken);
+
     internal async Task<IReadOnlyList<PublishAnswer>> PublishJobsAsync(
-        string queue, ParentJob? parent, IReadOnlyList<OutgoingMessage> jobs, CancellationToken cancellationToken)
+        string queue, ParentJob? parent, IReadOnlyList<OutgoingMessage> jobs, int? partition, CancellationToken cancellationToken)
     {
         ArgumentException.ThrowIfNullOrEmpty(queue);
         ArgumentNullException.ThrowIfNull(jobs);
         RequireQueues();
 
         // Only the topic's route has conditions.
-        if (jobs.Count == 0 || jobs.Any(job => job.ExpectedOffset is not null || job.FirstTry?.Partition is not null))
+        if (jobs.Count == 0 || jobs.Any(job => job.ExpectedOffset is not null))
         {
-            string topic = parent is null || jobs.Count == 0
-                ? (await GetQueueAsync(queue, cancellationToken).ConfigureAwait(false)).Topic
+            return parent is null || jobs.Count == 0
+                ? await SendToTopicAsync().ConfigureAwait(false)
                 : throw new ArgumentException("a job with a parent cannot have an expected offset", nameof(jobs));
-            return await PublishAsync(topic, jobs, Acks.Quorum, cancellationToken: cancellationToken).ConfigureAwait(false);
         }
 
         try
@@ -109,12 +112,23 @@ public sealed partial class WiberClient
             await ThrowIfOlderAsync(RunsVersion, "jobs with a parent", error, cancellationToken).ConfigureAwait(false);
             throw;
         }
+        catch (WiberApiException error) when (error is { Code: "invalid_argument", MayBeStored: false } && partition is not null)
+        {
+            // The queue's route of 0.7.0 has no partition.
+            return await SendToTopicAsync().ConfigureAwait(false);
+        }
+
+        async Task<IReadOnlyList<PublishAnswer>> SendToTopicAsync()
+        {
+            string topic = (await GetQueueAsync(queue, cancellationToken).ConfigureAwait(false)).Topic;
+            return await PublishAsync(topic, jobs, Acks.Quorum, partition, cancellationToken).ConfigureAwait(false);
+        }
 
         async Task<IReadOnlyList<PublishAnswer>> SendToQueueAsync(IReadOnlyList<OutgoingMessage> messages)
         {
             var route = new QueueRoute($"{QueuePath(queue)}/jobs{parent?.Query}", hasParent: parent is not null);
             IReadOnlyList<PublishAnswer> results =
-                await PublishCoreAsync(queue, messages, Acks.Quorum, partition: null, route, cancellationToken).ConfigureAwait(false);
+                await PublishCoreAsync(queue, messages, Acks.Quorum, partition, route, cancellationToken).ConfigureAwait(false);
             if (results[0].Offset is not null)
             {
                 return results;

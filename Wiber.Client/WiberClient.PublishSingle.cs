@@ -103,7 +103,9 @@ public sealed partial class WiberClient
         }
 
         // A publish connection accepts only the usual job. The queue's route decides about any other.
-        first = queue is not null && first?.Attempt.Outcome == AttemptOutcome.Refused ? null : first;
+        first = queue is not null && first?.Attempt is { Outcome: AttemptOutcome.Refused, Error.Code: not WiberErrorCodes.QueueDeleted }
+            ? null
+            : first;
         return await SendOpenAsync(
             [message], window, identity, DescribeSingle(topic, message, acks, queue, first), ReadSingle, start, cancellationToken)
             .ConfigureAwait(false);

@@ -74,6 +74,9 @@ public sealed class WiberApiException : Exception
         {
             Unacknowledged = messages;
         }
+
+        // These are in the topic, but a resend would be rejected again.
+        MayBeStored |= Code == WiberErrorCodes.QueueDeleted;
     }
 
     /// <summary>
@@ -259,4 +262,7 @@ public static class WiberErrorCodes
 
     /// <summary>Raised by the client: a response does not conform to the API.</summary>
     public const string InvalidAnswer = "invalid_answer";
+
+    /// <summary>The queue of a worker was deleted, or that of a start whose message is already stored.</summary>
+    internal const string QueueDeleted = "queue_deleted";
 }

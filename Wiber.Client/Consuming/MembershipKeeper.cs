@@ -278,7 +278,7 @@ internal sealed class MemberRequests(WiberClient client, string group, GroupCons
         GroupAssignment joined = await JoinAsync(cancellationToken).ConfigureAwait(false);
         return joined.Policy is null ? throw Deleted() : joined;
 
-        WiberApiException Deleted() => new("queue_deleted", null, client.Reword(GroupErrors.DescribeDeletion(Group)));
+        WiberApiException Deleted() => new(WiberErrorCodes.QueueDeleted, null, client.Reword(GroupErrors.DescribeDeletion(Group)));
     }
 
     /// <exception cref="WiberApiException">Refused, or no node answered in time.</exception>

@@ -15,6 +15,8 @@ internal sealed class QueueRoute(string pathAndQuery, bool hasParent)
     public string Use(PublishIdentity identity)
     {
         Identity = identity;
-        return pathAndQuery;
+        return identity.Partition is { } partition
+            ? FormattableString.Invariant($"{pathAndQuery}{(hasParent ? '&' : '?')}partition={partition}")
+            : pathAndQuery;
     }
 }

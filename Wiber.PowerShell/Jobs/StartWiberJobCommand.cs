@@ -154,12 +154,15 @@ public sealed class StartWiberJobCommand : ClusterCommand
         _template = new MessageTemplate(new PayloadWriter(asJson: false, depth: null, WarnOnce) { IsJob = true }, WarnOnce);
         _parent = ReadParent();
         ClusterConnection connection = Connect();
-        QueueDescription queue = Await(token => connection.Client.GetQueueAsync(Queue, token));
         if (ShouldProcess($"queue {Queue}, cluster of {connection.ConfigOrAddresses}", "Start jobs"))
         {
             _lanes = new SendLanes(Session.Id, Acks.Quorum, StopToken);
-            _lane = _lanes.Find(connection, queue.Topic, partition: null, queue, _parent);
+            _lane = _lanes.Find(connection, Queue, partition: null, isQueue: true, _parent);
             _lastWrite = Stopwatch.GetTimestamp();
+        }
+        else
+        {
+            RequireQueue(Connect().Client);
         }
     }
 
@@ -191,6 +194,10 @@ public sealed class StartWiberJobCommand : ClusterCommand
         {
             Finish(lane.Batcher.FlushAsync(StopToken));
             WriteJobs(lane);
+            if (!_hasJob)
+            {
+                RequireQueue(Connect().Client);
+            }
         }
 
         if (_parent is not null && _dropped.ChildProblem is { } conflict)
@@ -305,6 +312,10 @@ public sealed class StartWiberJobCommand : ClusterCommand
         };
     }
 
+    /// <summary>Ends the pipeline if the queue is unknown. A start checks that itself, so this is for when none has succeeded.</summary>
+    private void RequireQueue(WiberClient client) =>
+        Guard(Queue, () => Await(token => client.GetQueueAsync(Queue, token)), isEnd: true);
+
     private void Finish(Task sending)
     {
         try
@@ -321,6 +332,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
     {
         WiberClient client = Connect().Client;
         var started = new List<JobRange>();
+        WiberApiException? checkedError = null;
         while (lane.TryTake(out SendOutcome outcome))
         {
             if (outcome.Answer is { } result)
@@ -330,6 +342,13 @@ public sealed class StartWiberJobCommand : ClusterCommand
             }
             else
             {
+                if (outcome.Error is WiberApiException { IsOfRequestItself: false } error && error != checkedError)
+                {
+                    // One error for the queue, instead of one for each input.
+                    checkedError = error;
+                    RequireQueue(Connect().Client);
+                }
+
                 var item = (Item)outcome.Input!;
                 Guard(item.Input, () => throw Name(item, SendWiberMessageCommand.Refused(outcome.Error!)));
             }

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 
 namespace Wiber.PowerShell.Messages;
 
@@ -14,35 +13,19 @@ internal sealed class LoopRouter(WiberClient client)
 {
     private readonly ConcurrentDictionary<string, int> _partitions = new(StringComparer.Ordinal);
 
-    /// <summary>
-    /// A start cannot name a partition, and needs none if the topic has only one, as a queue's usually does. A producer's first request
-    /// goes to partition 0 only then.
-    /// </summary>
-    public async Task<PublishAnswer> StartJobAsync(QueueDescription queue, OutgoingMessage job, CancellationToken token)
-    {
-        if (!_partitions.TryGetValue(queue.Topic, out int partition))
-        {
-            client.RenewProducerId();
-        }
-        else if (partition > 0)
-        {
-            // The queue can have been deleted while the cmdlet waited for its input.
-            await client.GetQueueAsync(queue.Queue, token).ConfigureAwait(false);
-            return await PublishAsync(queue.Topic, job, Acks.Quorum, token).ConfigureAwait(false);
-        }
+    public Task<PublishAnswer> PublishAsync(string topic, OutgoingMessage message, Acks? acks, CancellationToken token) =>
+        SendAsync(topic, message, partition => client.PublishAsync(topic, message, acks, partition, token));
 
-        PublishAnswer result = (await client.StartJobAsync(queue.Queue, job, token).ConfigureAwait(false)).Published;
-        _partitions[queue.Topic] = result.Partition;
-        return result;
-    }
+    public Task<PublishAnswer> StartJobAsync(string queue, OutgoingMessage job, CancellationToken token) => SendAsync(
+        queue, job, async partition => (await client.PublishJobsAsync(queue, parent: null, [job], partition, token).ConfigureAwait(false))[0]);
 
-    public async Task<PublishAnswer> PublishAsync(string topic, OutgoingMessage message, Acks? acks, CancellationToken token)
+    private async Task<PublishAnswer> SendAsync(string topic, OutgoingMessage message, Func<int?, Task<PublishAnswer>> send)
     {
         if (_partitions.TryGetValue(topic, out int partition))
         {
             try
             {
-                return await client.PublishAsync(topic, message, acks, partition, token).ConfigureAwait(false);
+                return await send(partition).ConfigureAwait(false);
             }
             catch (WiberApiException error) when (error is { Code: "unknown_partition", MayBeStored: false })
             {
@@ -54,11 +37,11 @@ internal sealed class LoopRouter(WiberClient client)
         // The partition of a delayed message is selected at its delivery, so a new producer would not affect it.
         if (message is not { Delay: null, DeliverAt: null })
         {
-            return await client.PublishAsync(topic, message, acks, null, token).ConfigureAwait(false);
+            return await send(null).ConfigureAwait(false);
         }
 
         client.RenewProducerId();
-        PublishAnswer result = await client.PublishAsync(topic, message, acks, null, token).ConfigureAwait(false);
+        PublishAnswer result = await send(null).ConfigureAwait(false);
 
         // A duplicate names the partition of its original, in which a repeated loop continues.
         _partitions[topic] = result.Partition;

@@ -38,10 +38,10 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
     public WiberApiException AddTally(WiberApiException error) =>
         new(error.Code, error.Status, $"{error.Detail}; {Tally} before this error, later input not sent", error);
 
-    /// <summary>Returns the lane to a destination, and opens it for the first message. With a queue, the messages are its jobs.</summary>
+    /// <summary>Returns the lane to a destination, and opens it for the first message. It can be a queue instead of a topic.</summary>
     /// <exception cref="CommandException">There are too many.</exception>
     public SendLane Find(
-        ClusterConnection connection, string topic, int? partition, QueueDescription? queue = null, ParentJob? parent = null)
+        ClusterConnection connection, string topic, int? partition, bool isQueue = false, ParentJob? parent = null)
     {
         (string, string, int?) key = (connection.ConfigOrAddresses, topic, partition);
         if (_lanes.TryGetValue(key, out SendLane? lane))
@@ -59,10 +59,10 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
             connection.ConfigOrAddresses,
             async (messages, token) => (++requests, partition, messages) switch
             {
-                (1, _, [{ Key: null, KeyBytes: null, IsDelayed: false } first]) when queue is not null && parent is null =>
-                    [await connection.LoopRouter.StartJobAsync(queue, first, token).ConfigureAwait(false)],
-                _ when queue is not null =>
-                    await connection.Client.PublishJobsAsync(queue.Queue, parent, messages, token).ConfigureAwait(false),
+                (1, _, [{ Key: null, KeyBytes: null, IsDelayed: false } first]) when isQueue && parent is null =>
+                    [await connection.LoopRouter.StartJobAsync(topic, first, token).ConfigureAwait(false)],
+                _ when isQueue =>
+                    await connection.Client.PublishJobsAsync(topic, parent, messages, token).ConfigureAwait(false),
                 (1, null, [{ Key: null, KeyBytes: null } first]) =>
                     [await connection.LoopRouter.PublishAsync(topic, first, acks, token).ConfigureAwait(false)],
                 (_, _, [var only]) => [await connection.Client.PublishAsync(topic, only, acks, partition, token).ConfigureAwait(false)],

@@ -20,6 +20,7 @@ public sealed class JobStartTests
     /// <summary>Null while the queue is being deleted or declared.</summary>
     private volatile Phase? _phase = new(isDeclared: true);
     private volatile bool _isOver;
+    private volatile int _deletions;
 
     [Fact]
     public async Task Starts_are_rejected_or_known_while_their_queue_is_deleted_and_declared_again_and_the_leader_is_killed()
@@ -34,8 +35,9 @@ public sealed class JobStartTests
             await WaitForStartsAsync();
             foreach (bool killsWhileDeclared in new[] { false, true })
             {
+                await AssertKnownAsync();
                 await ChangeAsync(() => admin.DeleteGroupAsync(Queue), isDeclared: false, killsLeader: !killsWhileDeclared);
-                await ChangeAsync(() => admin.CreateQueueAsync(Queue, runExisting: true), isDeclared: true, killsWhileDeclared);
+                await ChangeAsync(() => admin.CreateQueueAsync(Queue), isDeclared: true, killsWhileDeclared);
             }
         }
         finally
@@ -44,28 +46,36 @@ public sealed class JobStartTests
             await callers;
         }
 
+        await AssertKnownAsync();
+
         // A start that overlaps a change can have either outcome.
         Assert.All(_starts.Where(start => start.Phase is not null), start => Assert.Equal(start.Phase!.IsDeclared, start.Job is not null));
-
-        // The leader can die before it responds, and the retry then finds no queue.
         Assert.All(
             _starts.Select(start => start.Error).OfType<WiberApiException>(),
-            error => Assert.Equal(error.MayBeStored ? WiberErrorCodes.OutcomeUnknown : WiberErrorCodes.UnknownGroup, error.Code));
+            error => Assert.Matches(error.MayBeStored ? "outcome_unknown|queue_deleted" : WiberErrorCodes.UnknownGroup, error.Code));
 
-        Start[] accepted = [.. _starts.Where(start => start.Job is not null)];
-        IReadOnlyList<QueueJob> known = await admin.CancelJobsAsync(Queue, accepted.Select(start => start.Job!.ToRange()));
-        Assert.Equal(accepted.Select(start => (start.Payload, "cancelled")), known.Select(job => (job.Preview!, job.State)));
+        // No job is stored twice, or after a definite rejection.
+        HashSet<string> allowed = [.. _starts.Where(start => start.Error?.MayBeStored != false).Select(start => start.Payload)];
+        long count = (await admin.PublishAsync(Queue, "end")).Offset!.Value;
+        await foreach (Message stored in admin.ReceiveAsync(Queue, FetchStart.Earliest).Take((int)count))
+        {
+            Assert.True(allowed.Remove(stored.GetText()!), $"job {stored.GetText()} should not be stored");
+        }
 
-        // Only a start with an unknown outcome that overlapped a change can have left a job.
-        JobPage left = await admin.GetJobsAsync(Queue, limit: 1_000);
-        HashSet<string> unconfirmed = [.. _starts.Where(start => start is { Error.MayBeStored: true, Phase: null }).Select(start => start.Payload)];
-        Assert.All(left.Jobs, job => Assert.True(unconfirmed.Remove(job.Preview!), $"job {job.Preview} should not be stored"));
+        // The queue knows every job that was accepted since the last deletion. Earlier jobs went with their queue.
+        async Task AssertKnownAsync()
+        {
+            Start[] accepted = [.. _starts.Where(start => start.Job is not null && start.Deletions == _deletions)];
+            IEnumerable<QueueJob> known = await admin.CancelJobsAsync(Queue, accepted.Select(start => start.Job!.ToRange()));
+            Assert.Equal(accepted.Select(start => (start.Payload, "cancelled")), known.Select(job => (job.Preview!, job.State)));
+        }
 
         async Task ChangeAsync(Func<Task> change, bool isDeclared, bool killsLeader)
         {
             string leader = await cluster.WaitForLeaderAsync();
             _phase = null;
             await change();
+            _deletions += isDeclared ? 0 : 1;
             _phase = new Phase(isDeclared);
             if (killsLeader)
             {
@@ -91,7 +101,7 @@ public sealed class JobStartTests
     {
         for (int i = 0; !_isOver; i++)
         {
-            (string payload, Phase? before) = ($"{caller}-{i}", _phase);
+            (string payload, Phase? before, int deletions) = ($"{caller}-{i}", _phase, _deletions);
             (JobHandle? job, WiberApiException? error) = (null, null);
             try
             {
@@ -102,7 +112,7 @@ public sealed class JobStartTests
                 error = rejection;
             }
 
-            _starts.Enqueue(new Start(payload, before == _phase ? before : null, job, error));
+            _starts.Enqueue(new Start(payload, before == _phase ? before : null, deletions, job, error));
             await Task.Delay(5);
         }
     }
@@ -113,5 +123,5 @@ public sealed class JobStartTests
         public bool IsDeclared => isDeclared;
     }
 
-    private sealed record Start(string Payload, Phase? Phase, JobHandle? Job, WiberApiException? Error);
+    private sealed record Start(string Payload, Phase? Phase, int Deletions, JobHandle? Job, WiberApiException? Error);
 }

@@ -131,9 +131,4 @@ public sealed record QueueDescription
     /// <summary>Gets a warning if the request skipped existing messages or kept a different policy, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Warning { get; init; }
-
-    /// <summary>Whether delayed messages wait for the queue's topic. Clients of 0.7.0 choose their route by it.</summary>
-    [JsonInclude]
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    internal bool HasDelayedMessages { get; init; }
 }

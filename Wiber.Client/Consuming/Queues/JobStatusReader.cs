@@ -6,7 +6,7 @@ namespace Wiber.Client.Consuming.Queues;
 
 /// <summary>
 /// Sends the long polls of one wait, and reads outputs in batches. Nodes of 0.6.0 reject both, so there it polls, and reads each
-/// output separately. A wait for a single job uses <see cref="SharedJobPolls"/> instead, until that declines it. Thread-safe.
+/// output separately. A wait for a single job uses <see cref="SharedJobPolls"/> and a poll of its own only when that declines it. Thread-safe.
 /// </summary>
 internal sealed class JobStatusReader(WiberClient client, string queue)
 {
@@ -96,7 +96,7 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
         JobRange job, bool includesOutput, TimeSpan timeout, CancellationToken cancellationToken)
     {
         JobPage? page = await client.SharedJobPolls.TryWaitAsync(queue, job, includesOutput, timeout, cancellationToken).ConfigureAwait(false);
-        (_lastPoll, _isShared) = (page, page is not null);
+        _lastPoll = page;
         return page?.Jobs;
     }
 

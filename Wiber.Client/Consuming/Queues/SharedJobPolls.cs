@@ -11,7 +11,7 @@ namespace Wiber.Client.Consuming.Queues;
 /// </summary>
 /// <remarks>
 /// The poll only shortens a wait. Waits that reach their timeout share a plain read, which reports the state or an outage. If either
-/// request is rejected, because of one job or by an older node, its waits return null, and each gets its own result or error.
+/// request fails for another reason, such as one of its jobs, its waits return null, and each gets its own result or error.
 /// </remarks>
 internal sealed class SharedJobPolls(WiberClient client)
 {
@@ -28,6 +28,7 @@ internal sealed class SharedJobPolls(WiberClient client)
     private const int CrowdedTimeoutMsMax = 1_000;
 
     private readonly Dictionary<(string Queue, bool IncludesOutput), Watch> _watches = [];
+    private long _unsupportedUntilMs = long.MinValue;
 
     /// <summary>Returns a page with the job when it has ended or fails, or after the timeout. Returns null if it cannot be shared.</summary>
     /// <exception cref="WiberApiException">The cluster is unavailable.</exception>
@@ -35,6 +36,11 @@ internal sealed class SharedJobPolls(WiberClient client)
         string queue, JobRange job, bool includesOutput, TimeSpan timeout, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
+        if (client.Time.NowMs() < Volatile.Read(ref _unsupportedUntilMs))
+        {
+            return null;
+        }
+
         var waiter = new Waiter(job);
         Watch? watch;
         lock (_watches)
@@ -60,6 +66,9 @@ internal sealed class SharedJobPolls(WiberClient client)
             Remove(waiter);
         }
     }
+
+    /// <summary>Whether an error concerns every job alike. A node also returns 503 for a single record that it cannot read.</summary>
+    private static bool IsOutage(WiberApiException error) => error.Code is WiberErrorCodes.Unreachable or WiberErrorCodes.NoLeader;
 
     private bool Remove(Waiter waiter)
     {
@@ -111,12 +120,17 @@ internal sealed class SharedJobPolls(WiberClient client)
         {
             await PollAsync(watch, waiters).ConfigureAwait(false);
         }
-        catch (WiberApiException error) when (error.IsTransient)
+        catch (WiberApiException error) when (IsOutage(error))
         {
             isOutage = true;
         }
-        catch (Exception)
+        catch (Exception error)
         {
+            if (error is WiberApiException { IsOfRequestItself: true } && await IsOlderNodeAsync(watch).ConfigureAwait(false))
+            {
+                Volatile.Write(ref _unsupportedUntilMs, client.Time.NowMs() + Reading.SharedPoll.UnsupportedMs);
+            }
+
             Array.ForEach(waiters, waiter => Complete(waiter, null));
         }
 
@@ -127,6 +141,20 @@ internal sealed class SharedJobPolls(WiberClient client)
             watch.PollCount--;
             watch.IsPollDue |= waiters == watch.Latest;
             StartIfDue(watch);
+        }
+    }
+
+    /// <summary>An invalid job causes the same error as an older node, but only that node rejects a watch of no jobs.</summary>
+    private async Task<bool> IsOlderNodeAsync(Watch watch)
+    {
+        try
+        {
+            await client.WatchJobsAsync(watch.Queue, [], watch.Id, TimeSpan.FromMilliseconds(1), includesOutput: false).ConfigureAwait(false);
+            return false;
+        }
+        catch (Exception error)
+        {
+            return error is WiberApiException { IsOfRequestItself: true };
         }
     }
 
@@ -187,7 +215,7 @@ internal sealed class SharedJobPolls(WiberClient client)
                 next += page.Jobs.Count;
             }
         }
-        catch (WiberApiException error) when (error.IsTransient)
+        catch (WiberApiException error) when (IsOutage(error))
         {
             foreach (Waiter waiter in waiters.Where(Remove))
             {

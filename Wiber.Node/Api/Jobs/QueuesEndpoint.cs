@@ -8,7 +8,6 @@ using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Background.ClockSync;
-using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups.State;
@@ -24,15 +23,15 @@ namespace Wiber.Node.Api.Jobs;
 /// </summary>
 internal sealed class QueuesEndpoint(
     MessageBroker broker, Leadership leadership, QueueStepRunner steps, ReadGate gate, TopicChanges topics,
-    PublishEndpoint publish, ClockSynchronizer clocks, DelayedWork delayed)
+    PublishEndpoint publish, ClockSynchronizer clocks)
 {
     public async Task HandleDescribeAsync(HttpContext context) => await WriteAsync(context, await FindAsync(context));
 
     public async Task HandleStartAsync(HttpContext context)
     {
-        Query.AllowOnly(context.Request, "parent", "after");
+        Query.AllowOnly(context.Request, "parent", "after", "partition");
         Caller.Of(context.Request).Require(ClientAction.DescribeGroup, GroupPath.Group(context));
-        await publish.StartJobsAsync(context, (await FindAsync(context)).Topic, FindParent(context));
+        await publish.StartJobsAsync(context, await FindAsync(context), FindParent(context));
     }
 
     public Task HandleDeclareAsync(HttpContext context)
@@ -70,10 +69,8 @@ internal sealed class QueuesEndpoint(
             ? DeclareAsync(caller, queue, wanted, runsExisting: false)
             : throw DeclaredQueues.Unknown(broker, caller, queue));
 
-    private Task WriteAsync(HttpContext context, QueueDescription queue) => context.Response.WriteAsJsonAsync(
-        queue with { HasDelayedMessages = delayed.MayHaveMessages(queue.Topic) },
-        WiberJsonContext.Default.QueueDescription,
-        cancellationToken: context.RequestAborted);
+    private static Task WriteAsync(HttpContext context, QueueDescription queue) =>
+        context.Response.WriteAsJsonAsync(queue, WiberJsonContext.Default.QueueDescription, cancellationToken: context.RequestAborted);
 
     private async Task<QueueDescription> FindAsync(HttpContext context)
     {

@@ -105,7 +105,11 @@ internal sealed class PublishConnection(
     /// <summary>Tells the client what became of a message. What is written goes out with <see cref="GatheredOutput.Flush"/>.</summary>
     public void Answer(PipelinedMessage message, in ProposalResult result)
     {
-        if (result.Outcome is { IsStored: true } outcome && outcome[0].Duplicate)
+        if (message.IsJob && result.Outcome is { IsStored: true } stored && StartedJobs.FindLoss(broker, stored.Topic, stored) is { } loss)
+        {
+            Refuse(message.Number, loss, message);
+        }
+        else if (result.Outcome is { IsStored: true } outcome && outcome[0].Duplicate)
         {
             // When the original was stored is in the log, and who tells has no time to look there.
             ThreadPool.UnsafeQueueUserWorkItem(
@@ -193,8 +197,13 @@ internal sealed class PublishConnection(
                 this,
                 request.Header.Number,
                 publisher.Place(caller, topic, request.Batch, request.Header.HasPartition),
-                AcksText.ForProposal(request.Header.Acks is { } asked ? (TopicAcks)asked : topic.Config.Acks),
-                new PipelinedUse(kind, NodeActivities.StartPublish(kind, request.Topic, request.Header.Trace), held));
+                request.Header.IsJob
+                    ? ProposalAcks.Quorum
+                    : AcksText.ForProposal(request.Header.Acks is { } asked ? (TopicAcks)asked : topic.Config.Acks),
+                new PipelinedUse(kind, NodeActivities.StartPublish(kind, request.Topic, request.Header.Trace), held))
+            {
+                IsJob = request.Header.IsJob,
+            };
         }
         catch (ProblemException exception)
         {
@@ -308,6 +317,8 @@ internal sealed class PipelinedMessage(
     public uint Number => number;
 
     public int Partition => placed.Partition;
+
+    public bool IsJob { get; init; }
 
     /// <summary>It was answered with this status.</summary>
     public void End(int status)

@@ -14,6 +14,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
 using Problem = Wiber.Node.Api.Problems.Problem;
+using QueueDescription = Wiber.Client.Api.Groups.QueueDescription;
 using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Publishing;
@@ -37,15 +38,16 @@ internal sealed class PublishEndpoint(
     {
         string topic = Query.Topic(context);
         Query.AllowOnly(context.Request, "acks", "partition", "expectedOffset");
-        return PublishAsync(context, topic, holdsJobs: false);
+        return PublishAsync(context, topic, queue: null);
     }
 
     /// <summary>Publishes to the topic of a declared queue. It waits for a quorum, because a job's handle is its offset.</summary>
-    public Task StartJobsAsync(HttpContext context, string topic, JobParent? parent) =>
-        PublishAsync(context, topic, holdsJobs: true, parent);
+    public Task StartJobsAsync(HttpContext context, QueueDescription queue, JobParent? parent) =>
+        PublishAsync(context, queue.Topic, queue.Queue, parent);
 
-    private async Task PublishAsync(HttpContext context, string name, bool holdsJobs, JobParent? parent = null)
+    private async Task PublishAsync(HttpContext context, string name, string? queue, JobParent? parent = null)
     {
+        bool holdsJobs = queue is not null;
         HttpRequest request = context.Request;
         ProposalAcks? asked = holdsJobs ? ProposalAcks.Quorum : ReadAcks(request);
         int? partition = Query.Partition(request);
@@ -99,6 +101,13 @@ internal sealed class PublishEndpoint(
 
         IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(leadership, result, request);
         PublishProblems.RequireStored(outcomes);
+        if (queue is not null
+            && outcomes.Select(outcome => StartedJobs.FindLoss(broker, queue, outcome, areChildren: parent is not null))
+                .OfType<Problem>().FirstOrDefault() is { } loss)
+        {
+            throw new ProblemException(loss);
+        }
+
         await (isEncoded && EncodedPublish.CanSummarize(outcomes)
             ? JsonAnswer.WriteAsync(context.Response, json => EncodedPublish.WriteSummary(json, batch, outcomes))
             : PublishAnswer.WriteAsync(context.Response, broker, outcomes, batch.Places, shape, batch.Topic));

@@ -1,6 +1,5 @@
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Messages;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;
@@ -16,15 +15,18 @@ public sealed class LoopRouterTests(SingleNode node) : IClassFixture<SingleNode>
     {
         using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         await client.CreateTopicAsync(new NewTopic { Topic = $"jobs-{partitions}", Partitions = partitions });
-        QueueDescription queue = await client.CreateQueueAsync($"jobs-{partitions}");
+        string queue = (await client.CreateQueueAsync($"jobs-{partitions}")).Queue;
+        OutgoingMessage first = OutgoingMessage.Text("x") with { Id = "first" };
+        await client.PublishAsync(queue, first, partition: 0);
         var router = new LoopRouter(client);
 
         for (int i = 0; i < 4; i++)
         {
-            Assert.Equal(i, (await router.StartJobAsync(queue, "x", CancellationToken.None)).Offset);
+            PublishAnswer result = await router.StartJobAsync(queue, i == 0 ? first : "x", CancellationToken.None);
+            Assert.Equal((0, i), (result.Partition, (int)result.Offset!));
         }
 
-        await client.DeleteGroupAsync(queue.Queue);
+        await client.DeleteGroupAsync(queue);
         await Assert.ThrowsAsync<WiberApiException>(() => router.StartJobAsync(queue, "x", CancellationToken.None));
     }
 

@@ -60,7 +60,7 @@ public sealed class GroupVersionTests(SingleNode node) : IClassFixture<SingleNod
         var http = new DefaultHttpContext { Request = { RouteValues = { ["group"] = "early" }, Body = new MemoryStream("{}"u8.ToArray()) } };
 
         var rejected = await Assert.ThrowsAsync<ProblemException>(
-            () => new QueuesEndpoint(node.Broker, node.Get<Leadership>(), steps, gate, topics, null!, null!, null!)
+            () => new QueuesEndpoint(node.Broker, node.Get<Leadership>(), steps, gate, topics, null!, null!)
                 .HandleDeclareAsync(http));
 
         Assert.Contains("not all nodes are upgraded yet", rejected.Message, StringComparison.Ordinal);

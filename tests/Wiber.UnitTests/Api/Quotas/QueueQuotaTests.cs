@@ -83,7 +83,6 @@ public sealed class QueueQuotaTests(TeamsNode node) : IClassFixture<TeamsNode>
         await lead.Admin.ReleaseUsageAsync(owner, ["delayed_messages", "topics", "groups"], default);
 
         Assert.Equal("postponed", (await job.GetAsync()).State);
-        Assert.True((await lead.Client.GetQueueAsync(queue)).HasDelayedMessages);
     }
 
     [Theory]

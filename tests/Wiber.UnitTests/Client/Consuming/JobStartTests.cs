@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.AspNetCore.Http;
 using Wiber.Client;
 using Wiber.Client.Api;
@@ -97,6 +98,35 @@ public sealed class JobStartTests(SingleNode node) : IClassFixture<SingleNode>, 
         Assert.Equal(1, (await _client.PublishAsync(_queue, "next")).Offset);
     }
 
+    [Fact]
+    public async Task A_start_that_is_stored_after_the_deletion_of_its_queue_is_rejected()
+    {
+        await _client.CreateQueueAsync(_queue);
+        using var handler = new SocketsHttpHandler { Expect100ContinueTimeout = TimeSpan.FromMinutes(1) };
+        using var http = new HttpClient(handler) { BaseAddress = node.Http.BaseAddress, DefaultRequestHeaders = { ExpectContinue = true } };
+
+        // The node asks for the body after it has checked the queue.
+        using var body = new LateBody(() => _client.DeleteGroupAsync(_queue));
+        using HttpResponseMessage response = await http.PostAsync($"/v1/queues/{_queue}/jobs", body);
+
+        Assert.Contains("queue_deleted", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_retry_is_rejected_if_its_first_attempt_went_with_an_earlier_queue()
+    {
+        OutgoingMessage job = OutgoingMessage.Text("x") with { FirstTry = new PublishIdentity(7, 1) };
+        await _client.CreateQueueAsync(_queue);
+        await _client.StartJobAsync(_queue, job);
+        await _client.DeleteGroupAsync(_queue);
+        await _client.CreateQueueAsync(_queue);
+
+        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => _client.StartJobAsync(_queue, job));
+
+        Assert.True(error.MayBeStored);
+        Assert.Contains("deleted during the start", error.Message, StringComparison.Ordinal);
+    }
+
     /// <summary>Concurrent starts open the publish connection. Returns their number.</summary>
     private async Task<int> OpenConnectionAsync()
     {
@@ -108,5 +138,22 @@ public sealed class JobStartTests(SingleNode node) : IClassFixture<SingleNode>, 
         }
 
         return Rounds * Callers;
+    }
+
+    private sealed class LateBody(Func<Task> before) : HttpContent
+    {
+        private static readonly byte[] Job = "{\"payload\":\"x\"}"u8.ToArray();
+
+        protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
+        {
+            await before();
+            await stream.WriteAsync(Job);
+        }
+
+        protected override bool TryComputeLength(out long length)
+        {
+            length = Job.Length;
+            return true;
+        }
     }
 }

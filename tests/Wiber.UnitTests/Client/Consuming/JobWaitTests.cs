@@ -187,13 +187,35 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
     public async Task An_invalid_position_fails_only_its_own_wait()
     {
         JobRange[] jobs = await StartAsync(1);
-        Task<IReadOnlyList<QueueJob>> valid = _client.WaitForJobsAsync(_queue, jobs, null, _deadline.Token);
+        await using FakeApiNode proxy = await StartProxyAsync(isOlderNode: false);
+        using var reader = new WiberClient([proxy.Uri], LongTimeouts.Client);
+        Task<IReadOnlyList<QueueJob>> valid = reader.WaitForJobsAsync(_queue, jobs, null, _deadline.Token);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(
-            () => _client.WaitForJobsAsync(_queue, [jobs[0] with { Offset = 7 }], null, _deadline.Token));
+            () => reader.WaitForJobsAsync(_queue, [jobs[0] with { Offset = 7 }], null, _deadline.Token));
+        await ScriptedGroupNode.WaitAsync(() => _requests.Any(path => !path.Contains("watch=", StringComparison.Ordinal)), "a read");
+        _requests.Clear();
+        await ScriptedGroupNode.WaitAsync(
+            () => _requests.Count(path => path.Contains("watch=", StringComparison.Ordinal)) > 2, "the valid wait to share again");
         await _client.CancelJobsAsync(_queue, jobs);
 
         Assert.Equal(("offset_out_of_range", "cancelled"), (error.Code, (await valid)[0].State));
+    }
+
+    [Fact]
+    public async Task A_job_that_the_node_cannot_read_does_not_fail_the_waits_that_share_its_request()
+    {
+        JobRange[] jobs = await StartAsync(2);
+        await using FakeApiNode proxy = await FakeApiNode.StartAsync((context, body) =>
+            body.Contains("\"offset\":0", StringComparison.Ordinal)
+                ? FakeApiNode.ProblemAsync(context, 503, WiberErrorCodes.ArchiveUnavailable)
+                : FakeApiNode.ForwardAsync(context, body, node.Http));
+        using var reader = new WiberClient([proxy.Uri], new() { CallTimeout = TimeSpan.FromSeconds(3) });
+
+        JobPage?[] pages = await Task.WhenAll(
+            jobs.Select(job => reader.SharedJobPolls.TryWaitAsync(_queue, job, false, TimeSpan.Zero, _deadline.Token)));
+
+        Assert.Null(pages[0]);
     }
 
     private async Task<JobRange[]> StartAsync(int count)
