@@ -20,6 +20,7 @@ public sealed class NavigationTests(DashboardFixture fixture)
         ["overview"] = "1 Waiting",
         ["queues"] = "invoices",
         ["schedules"] = "No schedules yet",
+        ["search"] = "Find a job in any queue",
         ["cluster"] = "n1",
         ["messages"] = "Topic",
         ["topics"] = "news",
