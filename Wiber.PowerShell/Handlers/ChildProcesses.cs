@@ -82,13 +82,14 @@ internal sealed class ChildProcesses : IDisposable
 
     /// <summary>Stops the process trees that the thread has started since <see cref="KeepExisting"/>. Call it on another thread.</summary>
     /// <param name="notice">The time between SIGTERM and the kill.</param>
-    public void StopNew(Func<TimeSpan> notice) => EngineInternals.HoldAndStop(_runspace, () =>
+    /// <param name="findOthers">Returns further processes of the attempt, or null.</param>
+    public void StopNew(Func<TimeSpan> notice, Func<int[]>? findOthers) => EngineInternals.HoldAndStop(_runspace, () =>
     {
         // Each tick would block a pool thread while the script is held.
         StopWatching();
         AddNativeCommands();
         using ProcessTree tree = TakeTree() ?? new ProcessTree();
-        Array.ForEach(GuardNew(), tree.Add);
+        Array.ForEach([.. GuardNew(), .. findOthers?.Invoke() ?? []], tree.Add);
         bool wasRunning = tree.IsRunning;
         tree.Stop(notice);
 

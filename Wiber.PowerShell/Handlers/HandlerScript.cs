@@ -105,8 +105,8 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         var attempt =
             new ScriptAttempt(input, cancellationToken) { Kept = message?.Stored.Job is { KeepsOutput: true } ? new() : null };
         int signals = _signals.Mark();
-        await (runner?.RunOrStopAsync(attempt, cancellationToken)
-            ?? new IsolatedAttempt(Launcher!, attempt, Output, Warnings).RunAsync(cancellationToken)).ConfigureAwait(false);
+        IsolatedAttempt? isolated = Launcher is null ? null : new(Launcher, attempt, Output, Warnings);
+        await (isolated?.RunAsync(cancellationToken) ?? runner!.RunOrStopAsync(attempt, cancellationToken)).ConfigureAwait(false);
         attempt.Kept?.CopyTo(message!.Stored.Job!);
         Task<string?> outcome = attempt.Outcome.Task;
         if (!outcome.IsCompleted)
@@ -132,6 +132,11 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         {
             cancellationToken.ThrowIfCancellationRequested();
             return false;
+        }
+
+        if (isolated is { HasStarted: false } && !cancellationToken.IsCancellationRequested)
+        {
+            throw Launcher!.DescribeFailedStart(await outcome.ConfigureAwait(false));
         }
 
         if (await outcome.ConfigureAwait(false) is { } reason)

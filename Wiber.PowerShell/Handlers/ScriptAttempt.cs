@@ -31,6 +31,12 @@ internal sealed class ScriptAttempt(object? input, CancellationToken cancellatio
     /// <summary>The output for -KeepOutput, or null.</summary>
     public KeptOutput? Kept { get; init; }
 
+    /// <summary>
+    /// In an isolated process, finds even the programs whose parent has exited. One that holds the output of its command would keep the
+    /// stopped script from reaching its finally blocks.
+    /// </summary>
+    public Func<int[]>? FindPrograms { get; init; }
+
     /// <summary>Whether the attempt runs the script of -FilePath.</summary>
     public bool IsFile { get; set; }
 
@@ -132,7 +138,7 @@ internal sealed class ScriptAttempt(object? input, CancellationToken cancellatio
                 {
                     try
                     {
-                        children.StopNew(() => Message?.Stored.Job?.StopNotice ?? ProcessTree.Notice);
+                        children.StopNew(() => Message?.Stored.Job?.StopNotice ?? ProcessTree.Notice, FindPrograms);
                     }
                     finally
                     {

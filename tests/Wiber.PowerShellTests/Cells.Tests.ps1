@@ -6,7 +6,7 @@ BeforeAll {
     Push-Location $TestDrive
     Set-Content typed.ps1 {
         param([decimal] $Amount, [double] $Real, [int] $Count, [int[]] $Ids, [Nullable[long]] $Size, [datetime] $Day, [dateonly] $Date,
-            [datetimeoffset] $Zoned, [timespan] $Span, [string] $Text, [Collections.Generic.List[decimal]] $Prices)
+            [datetimeoffset] $Zoned, [timespan] $Span, [string] $Text, [bool] $Paid, [Collections.Generic.List[decimal]] $Prices)
         $value = @($PSBoundParameters.Values)[0]
         $value -is [datetime] -or $value -is [dateonly] -or $value -is [datetimeoffset] ? $value.ToString('yyyy-MM-dd') : "$value"
     }.ToString()
@@ -52,7 +52,7 @@ Describe 'A script file' {
                 'Day|2026-03-04|2026-03-04', 'Day|04.03.2026|2026-03-04', 'Day|13.03.26 14:30|2026-03-13', 'Day|4. März 2026|2026-03-04'
                 'Day|03/04/2026|2026-03-04!', 'Day|04-03-2026|2026-04-03!', 'Day|31.02.2026|failed: *Day*', 'Date|04.03.2026|2026-03-04'
                 'Zoned|01.03.2026 00:30 +14:00|2026-03-01', 'Span|0:00:01,5|00:00:01.5000000', 'Text|19,99|19,99'
-                'Prices|19,99|19.99') }
+                'Prices|19,99|19.99', 'Paid|FALSCH|failed: Paid ''FALSCH'' must be True or False*') }
         @{ Worker = 'en-GB'; Name = 'none'; Cells = @(
                 'Day|04/03/2026|2026-04-03!', 'Day|13/03/2026|2026-03-13', 'Day|13/03/26|2026-03-13', 'Day|03/03/2026|2026-03-03'
                 'Day|04.03.2026|2026-04-03!', 'Amount|1,234|1234') }
@@ -64,7 +64,8 @@ Describe 'A script file' {
                 'Amount|1 234,56|1234.56', "Amount|1`u{202f}234,56|1234.56", "Count|1`u{a0}234|1234", 'Day|04/03/2026|2026-04-03!') }
         @{ Worker = 'en-US'; Name = '-Culture de-DE'; Options = @{ Culture = 'de-DE' }; Cells = @(
                 'Amount|1.234|1234', 'Amount|1,234|1.234', 'Amount|12.50|12.5', 'Count|1,5|2!', 'Day|04/03/2026|2026-03-04'
-                'Count|2.500|2500', 'Count|2.000|2000', 'Day|04.03.2026|2026-03-04', 'Day|04-03-2026|2026-03-04!') }
+                'Count|2.500|2500', 'Count|2.000|2000', 'Day|04.03.2026|2026-03-04', 'Day|04-03-2026|2026-03-04!'
+                'Amount|1,2,3|failed: Amount*; write the cell as in de-DE*') }
         @{ Worker = 'de-DE'; Name = '-Culture en-US'; Options = @{ Culture = 'en-US' }; Cells = @(
                 'Day|04.03.2026|2026-04-03!', 'Day|04/03/2026|2026-04-03', 'Day|03-13-2026|2026-03-13') }
         @{ Worker = 'en-US'; Name = '-Culture en-GB -Isolated'; Options = @{ Culture = 'en-GB'; Isolated = $true }; Cells = @(
@@ -123,6 +124,17 @@ param([Parameter(Position = 0, ParameterSetName = 'First')] [$first] `$First, [P
         }
     }
 
+    It 'runs if its parameter sets read the same list' {
+        Set-Content job.ps1 @'
+[CmdletBinding(DefaultParameterSetName = 'Ids')]
+param([Parameter(Position = 0, ParameterSetName = 'Ids')] [int[]] $Ids,
+    [Parameter(Position = 1, ParameterSetName = 'Ids')] [Parameter(Position = 0, ParameterSetName = 'Sizes')] [long[]] $Sizes)
+"$Ids"
+'@
+        Register-Script job.ps1 ''
+        Start-WiberJob $queue -InputObject @('17', '18') | Get-Outcome | Should -Be '17 18'
+    }
+
     It 'reads a first argument for the parameter that receives the remaining arguments' {
         Set-Content job.ps1 '[CmdletBinding(PositionalBinding = $false)] param([Parameter(ValueFromRemainingArguments)] [decimal[]] $Prices) "$Prices"'
         Register-Script job.ps1 de-DE
@@ -132,7 +144,7 @@ param([Parameter(Position = 0, ParameterSetName = 'First')] [$first] `$First, [P
     It 'runs for text that begins with a dash, but not with a parameter' {
         Set-Content job.ps1 'param($Pem, $Endpoint) $Pem'
         Register-Script job.ps1 ''
-        $texts = "-----BEGIN KEY-----`nYQ==`n-----END KEY-----", '-c 3 host', '-w 5 -e host', '--verbose host', '---Pem'
+        $texts = "-----BEGIN KEY-----`nYQ==`n-----END KEY-----", '-c 3 host', '-w 5 host', '--verbose host', '---Pem'
         $texts | Start-WiberJob $queue | Get-Outcome | Should -Be $texts
         Start-WiberJob $queue '-x -Endpoint a' | Get-Outcome -Warning 'including -Endpoint' | Should -Be '-x -Endpoint a!'
     }
@@ -143,8 +155,29 @@ param([Parameter(Position = 0, ParameterSetName = 'First')] [$first] `$First, [P
         $lines = '-Reason trial -DryRun', ' -dry', "`u{2013}Test:`$true", '-NoProfile -File "C:\job.ps1" -DryRun', '-WhatIf', @('-Reason', 'trial'),
             '--DryRun', '--reason=trial --dry-run', '-File job.ps1 --dry'
         $lines | Start-WiberJob $queue | Get-Outcome | Should -BeLike 'failed: the payload is an argument line*hashtable*'
-        'trial -DryRun', 'trial --DryRun', 'trial --dry-run', '-5', '- a dry-run', 'a -d' | Start-WiberJob $queue |
-            Get-Outcome -Warning 'including -DryRun' | Should -Be 'trial -DryRun!', 'trial --DryRun!', 'trial --dry-run!', '-5', '- a dry-run', 'a -d'
+        'trial -DryRun', 'trial --DryRun', 'trial --dry-run', '-5', '- a dry-run', 'a -x' | Start-WiberJob $queue |
+            Get-Outcome -Warning 'including -DryRun' | Should -Be 'trial -DryRun!', 'trial --DryRun!', 'trial --dry-run!', '-5', '- a dry-run', 'a -x'
+    }
+
+    It 'loses no dry run without a word if it is <Kind>' -ForEach @(
+        @{ Kind = 'advanced'; Script = 'param([Parameter()] [string] $Path, [int] $Days, [switch] $DryRun) $Path'
+            Failed = '-Verbose -DryRun', '-v -dry', '-ea Stop -Days 3', '-Verbose', '-WhatIf'; Warned = 'a -WhatIf'; Silent = '-v host' }
+        @{ Kind = 'simple'; Script = 'param([string] $Path, [int] $Days, [switch] $DryRun) $Path'; Failed = '-WhatIf', '-File job.ps1 -Confirm'
+            Warned = '/var/log -Dry', '/Days:30 /DryRun', '-Verbose -DryRun'; Silent = '/var/log', '/days/30', '/d' }
+        @{ Kind = 'aliased'; Script = 'param($Path, [Alias("dry-run")] [switch] $Test) $Path'; Failed = '-dry-run'; Warned = 'a --dry-run'; Silent = 'dry-run' }
+        @{ Kind = 'reading $args'; Script = '$args'; Failed = '-WhatIf'; Warned = '-Days 30 -DryRun'; Silent = '-5 a-b' }
+    ) {
+        Set-Content job.ps1 $Script
+        Register-Script job.ps1 ''
+        $Failed | Start-WiberJob $queue | Get-Outcome | Should -BeLike 'failed: the payload is an argument line*'
+        $Warned | Start-WiberJob $queue | Get-Outcome -Warning 'including -' | Should -Be $Warned.ForEach{ "$_!" }
+        $Silent | Start-WiberJob $queue | Get-Outcome | Should -Be $Silent
+    }
+
+    It 'warns that a hashtable does not reach $args' {
+        Set-Content job.ps1 '$args.Count'
+        Register-Script job.ps1 ''
+        Start-WiberJob $queue @{ DryRun = $true } | Get-Outcome -Warning 'runs without.*DryRun' | Should -Be '0!'
     }
 
     It 'reports a column that nearly matches, and lists the columns if none does' {

@@ -86,6 +86,47 @@ Describe 'An isolated handler' {
         @(($jobs | Receive-WiberJob 2>$null 6>$null).Code) | Should -HaveCount 4
     }
 
+    It 'names the cause of a crash, and deletes the sockets of its process' {
+        $null = Register-WiberHandler $queue -Isolated { $PID; [Environment]::FailFast('boom') }
+        $job = Start-WiberJob $queue x | Wait-WiberJob -Timeout 120
+
+        $job.LastError.Split("`n")[0] | Should -Match 'exit code -?\d+: Process terminated\. boom$'
+        $id = $job | Receive-WiberJob 2>$null 6>$null
+        (Get-ChildItem ([IO.Path]::GetTempPath()) -Name) -match "^(clr-debug-pipe|dotnet-diagnostic|CoreFxPipe).*[-.]$id[-.]" | Should -BeNullOrEmpty
+    }
+
+    It 'stops without counting an attempt if its <Folder> folder is gone' -Skip:$IsWindows -ForEach @{ Folder = 'module' }, @{ Folder = 'current' } {
+        $null = New-Item "$queue/module", "$queue/current" -ItemType Directory
+        Get-ChildItem (Split-Path (Get-ModulePath)) -File | Copy-Item -Destination "$queue/module"
+        $output = Invoke-PowerShell "Import-Module ./$queue/module/Wiber.psd1; Connect-WiberCluster -Config '$($cluster.Config)'
+            Set-Location $queue/current; `$null = Register-WiberHandler $queue -Isolated { 'ran' }; Set-Location ..
+            `$null = Get-WiberHandler; Rename-Item $Folder gone; `$null = Start-WiberJob $queue x -Id first
+            while (-not (Get-WiberHandler).LastError) { Start-Sleep -Milliseconds 100 }
+            (Get-WiberHandler).State; (Get-WiberHandler).LastError; Unregister-WiberHandler $queue"
+
+        "$output" | Should -BeLike "Failed*the folder */$Folder no longer exists; restart the worker*"
+        $null = Register-WiberHandler $queue { 'ran' }
+        $job = Get-WiberJob $queue first | Wait-WiberJob -Timeout 120
+        $job.State, $job.Attempts | Should -Be Done, 1
+    }
+
+    It 'runs finally blocks although programs whose parent has exited hold the output' -Skip:$IsWindows {
+        $null = Register-WiberHandler $queue -Isolated -TimeLimit 4s {
+            $file, $program = $using:queue, ($IsLinux ? 'setsid sleep' : 'sleep')
+            try { sh -c '(env -i sleep 600 &); ($0 600 &); sleep 600' $program } finally { [IO.File]::WriteAllText($file, 'x') }
+        }
+        (Start-WiberJob $queue x | Wait-WiberJob -Timeout 120).State | Should -Be Dead
+        $queue | Should -Exist
+    }
+
+    It 'leaves a background program that can print after the worker has exited' -Skip:$IsWindows {
+        Set-Content late.sh 'until [ -e $1.go ] || [ ! -e late.sh ]; do sleep .1; done; echo out; echo error >&2; touch $1.done'
+        Invoke-PowerShell "$connect `$null = Register-WiberHandler $queue -Isolated { Start-Process sh 'late.sh $queue' }
+            `$null = Start-WiberJob $queue x | Wait-WiberJob -Timeout 120; Unregister-WiberHandler $queue"
+        Set-Content "$queue.go" ''
+        Wait-Until { Test-Path "$queue.done" } -For 'the end of the program'
+    }
+
     It 'fails a script block that a called script ends with [Environment]::Exit' {
         Set-Content first.ps1 '[Environment]::Exit(0)'
         $null = Register-WiberHandler $queue -Isolated { ./first.ps1; 'second' }

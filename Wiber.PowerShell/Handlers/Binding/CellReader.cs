@@ -18,13 +18,18 @@ internal sealed class CellReader(CultureInfo? specified)
     private const int ShownCharsMax = 50;
     private const int Months = 12;
     private const string IsRounded = "has a fraction, which its integer parameter rounds.";
-    private const string Remedy = "specify the culture of the cells with Register-WiberHandler -Culture";
 
     private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
 
     private readonly CultureInfo _culture = specified ?? CultureInfo.CurrentCulture;
 
     public List<string> Warnings { get; } = [];
+
+    private string Remedy => specified is null
+        ? "specify the culture of the cells with Register-WiberHandler -Culture"
+        : $"write the cell as in {NameOf(specified)}";
+
+    public static string Describe(string name, string text) => $"{name} '{JobError.TakeStart(text, ShownCharsMax)}'";
 
     /// <summary>Returns the type of the items of an array or a generic collection, or null.</summary>
     public static Type? FindElement(Type type) =>
@@ -63,8 +68,6 @@ internal sealed class CellReader(CultureInfo? specified)
             _ => value,
         };
     }
-
-    private static string Describe(string name, string text) => $"{name} '{JobError.TakeStart(text, ShownCharsMax)}'";
 
     private static string NameOf(CultureInfo culture) => culture.Name.Length == 0 ? "the invariant culture" : culture.Name;
 

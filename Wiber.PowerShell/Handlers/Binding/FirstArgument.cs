@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Management.Automation;
 using Wiber.Client.Consuming;
 using Wiber.PowerShell.Parameters;
@@ -18,7 +19,7 @@ internal static class FirstArgument
         first = Prefer(each => each.ParameterSets.ContainsKey(script.DefaultParameterSetName ?? ""));
         IEnumerable<object?> values =
             first.DistinctBy(each => each.ParameterType).Select(each => cells.Read(each.Name, payload, each.ParameterType));
-        return values.Distinct().ToArray() switch
+        return values.DistinctBy(TextOf).ToArray() switch
         {
             [] => payload,
             [var value] => value,
@@ -29,6 +30,10 @@ internal static class FirstArgument
 
         ParameterMetadata[] Prefer(Predicate<ParameterMetadata> match) => Array.FindAll(first, match) is [_, ..] found ? found : first;
     }
+
+    /// <summary>Equal values have the same text, whatever their types.</summary>
+    private static string? TextOf(object? value) =>
+        value is object?[] items ? string.Join('\0', items.Select(TextOf)) : Convert.ToString(value, CultureInfo.InvariantCulture);
 
     /// <summary>Returns the parameters of the lowest position, or else those that receive the remaining arguments.</summary>
     private static ParameterMetadata[] FindParameters(CommandMetadata script) => script.Parameters.Values

@@ -70,12 +70,13 @@ internal sealed class ScriptFile
         var cells = new CellReader(_culture);
         string? warning = payload is null or "" ? null
             : ToTable(payload) is { } properties ? AddParameters(shell, Load(session), payload, properties, cells)
-            : AddArgument(shell, new CommandMetadata(Load(session)), payload, cells);
+            : AddArgument(shell, Load(session), payload, cells);
         return warning is null ? cells.Warnings : [warning, .. cells.Warnings];
     }
 
-    private string? AddArgument(Shell shell, CommandMetadata script, object payload, CellReader cells)
+    private string? AddArgument(Shell shell, ExternalScriptInfo file, object payload, CellReader cells)
     {
+        var script = new CommandMetadata(file);
         if (payload is string json && json.Contains("\"WhatIf\"", StringComparison.OrdinalIgnoreCase)
             && json.TrimStart().StartsWith('{') && script.SupportsShouldProcess)
         {
@@ -85,7 +86,7 @@ internal sealed class ScriptFile
 
         const string Remedy = "send the arguments as a hashtable, such as @{ Name = 'value'; Switch = $true }, or as a JSON object";
         string text = payload is object?[] items ? string.Join(' ', items.OfType<string>()) : payload as string ?? "";
-        string? named = ArgumentLine.FindParameter(text, script, out bool isLine);
+        string? named = ArgumentLine.FindParameter(text, script, file.ScriptBlock.Ast, out bool isLine);
         if (named is not null && isLine)
         {
             throw new MessageFailedException(
@@ -95,7 +96,8 @@ internal sealed class ScriptFile
         shell.AddArgument(FirstArgument.Read(script, payload, cells));
         return named is null
             ? null
-            : $"{Name} receives the whole payload as its first argument, including -{named}. To set that parameter, {Remedy}.";
+            : $"{Name} receives the whole payload as its first argument, including -{JobError.TakeStart(named, ReportedNameCharsMax)}. "
+                + $"To set that parameter, {(script.Parameters.Count == 0 ? "declare it in param(), and " : "")}{Remedy}.";
     }
 
     private string? AddParameters(Shell shell, ExternalScriptInfo script, object payload, IDictionary properties, CellReader cells)
@@ -113,8 +115,10 @@ internal sealed class ScriptFile
             }
             else if (!KeepsDefault(properties[name], parameter, script, isRow: payload is not IDictionary))
             {
-                shell.AddParameter(
-                    parameter.Name, cells.Read(name, Convert(properties[name], parameter.ParameterType), parameter.ParameterType));
+                object? value = Convert(properties[name], parameter.ParameterType);
+                shell.AddParameter(parameter.Name, value is string text && IsFlag(parameter.ParameterType)
+                    ? throw new MessageFailedException($"{CellReader.Describe(name, text)} must be True or False")
+                    : cells.Read(name, value, parameter.ParameterType));
                 dateWarning ??= parameter.ParameterType == typeof(object)
                     && properties[name] is PSObject { BaseObject: DateTime or DateTimeOffset or DateOnly }
                         ? DatesAsText.DescribeParameter(script.ScriptBlock.Ast, parameter.Name)
@@ -138,7 +142,7 @@ internal sealed class ScriptFile
         }
 
         // A hashtable is a list of arguments. A row has further columns, so only one that resembles a parameter is a mistake.
-        return metadata.Parameters.Count == 0
+        return metadata.Parameters.Count == 0 && !ArgumentLine.ReadsArgs(script.ScriptBlock.Ast)
             ? null
             : Describe([.. unused.Where(name => payload is IDictionary || FindResembled(name, unbound) is not null)], unbound)
                 ?? dateWarning;
@@ -159,6 +163,8 @@ internal sealed class ScriptFile
         ? new Hashtable(custom.Properties.ToDictionary(each => each.Name, each => each.Value), StringComparer.OrdinalIgnoreCase)
         : value as IDictionary;
 
+    private static bool IsFlag(Type type) => type == typeof(SwitchParameter) || type == typeof(bool);
+
     private static bool IsBlank(object? value) => value is null || (value is string text && string.IsNullOrWhiteSpace(text));
 
     /// <summary>PowerShell would convert an empty cell to 0 or false. Only for a string is it a value.</summary>
@@ -178,8 +184,7 @@ internal sealed class ScriptFile
     /// <summary>PowerShell converts neither a CSV cell to a Boolean nor a JSON object to a hashtable.</summary>
     private static object? Convert(object? value, Type type) => value switch
     {
-        string text when type == typeof(SwitchParameter) || type == typeof(bool) =>
-            bool.TryParse(text, out bool flag) ? flag : text is "0" or "1" ? text == "1" : value,
+        string text when IsFlag(type) => bool.TryParse(text, out bool flag) ? flag : text is "0" or "1" ? text == "1" : value,
         PSObject when type == typeof(Hashtable) || type == typeof(IDictionary) => ToTable(value) ?? value,
         PSObject typed when !type.IsInstanceOfType(typed.BaseObject)
             && (type == typeof(string) || typed.BaseObject is ValueType) =>

@@ -33,9 +33,13 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
 
     private readonly object _gate = new();
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CrashText _crash = new();
     private AttemptTimer? _pausedTimer;
     private (ReportKind Kind, string? Reason)? _result;
     private bool _hasEnded;
+
+    /// <summary>Whether the process has opened its runspace. Until then, a failure is not that of the message.</summary>
+    public bool HasStarted => _started.Task.IsCompleted;
 
     private IRunningJob? Job => attempt.Message?.Stored.Job;
 
@@ -98,7 +102,8 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
     {
         using var tree = new ProcessTree();
         tree.Add(process.Id);
-        Task console = Task.WhenAll(RunOnThread(() => Copy(process.StandardOutput)), RunOnThread(() => Copy(process.StandardError)));
+        (StreamReader standardOutput, StreamReader standardError) = (process.StandardOutput, process.StandardError);
+        Task console = Task.WhenAll(RunOnThread(() => Copy(standardOutput, crash: null)), RunOnThread(() => Copy(standardError, _crash)));
         Task exited = process.WaitForExitAsync(CancellationToken.None);
         using var unconnected = new CancellationTokenSource();
         Task reports = ExchangeAsync(pipe, unconnected.Token);
@@ -124,12 +129,20 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
 
             // A program such as timeout leaves the process group.
             await RunOnThread(() => KillSentinel.Kill(tag, ExitTimeout)).ConfigureAwait(false);
-            await WaitAsync(exited, ExitTimeout, CancellationToken.None).ConfigureAwait(false);
+            if (await WaitAsync(exited, ExitTimeout, CancellationToken.None).ConfigureAwait(false) && !OperatingSystem.IsWindows())
+            {
+                Leftovers.DeleteSockets(process.Id);
+            }
         }
 
-        await WaitAsync(console, DrainTimeout, CancellationToken.None).ConfigureAwait(false);
+        if (!await WaitAsync(console, DrainTimeout, CancellationToken.None).ConfigureAwait(false) && !OperatingSystem.IsWindows())
+        {
+            Array.ForEach([standardOutput, standardError], Leftovers.KeepReading);
+        }
+
         return hasResult ? _result!.Value.Reason
             : hasExited ? $"the PowerShell process of the attempt ended with exit code {process.ExitCode}"
+                + (_crash.Cause is { } cause ? $": {cause}" : "")
             : cancellationToken.IsCancellationRequested ? ScriptAttempt.Stopped
             : "the PowerShell process of the attempt does not respond";
     }
@@ -207,13 +220,14 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
     /// Adds what bypasses PowerShell's streams to the output, such as the cause of a crash. After the attempt it discards the text, so
     /// that a program that was left running does not block.
     /// </summary>
-    private void Copy(StreamReader stream)
+    private void Copy(StreamReader stream, CrashText? crash)
     {
         using StreamReader owned = stream;
         var console = new AttemptOutput(attempt, new HandlerHost((_, _) => { }), output, warnings);
         char[] chunk = new char[ConsoleChunkChars];
         for (int count; (count = stream.Read(chunk)) > 0;)
         {
+            crash?.Add(chunk.AsSpan(0, count));
             lock (_gate)
             {
                 string[] lines =

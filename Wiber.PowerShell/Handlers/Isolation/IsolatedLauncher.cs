@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Diagnostics;
 using System.Management.Automation;
+using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Messages;
 
 namespace Wiber.PowerShell.Handlers.Isolation;
@@ -10,17 +11,24 @@ namespace Wiber.PowerShell.Handlers.Isolation;
 /// The out-of-process runspaces of Start-Job are not an option. Their transport is the standard output that programs inherit, so
 /// Start-Process -NoNewWindow breaks it, and the rules of <see cref="HandlerRunspace"/> need a local host.
 /// </remarks>
-internal sealed class IsolatedLauncher
+internal sealed class IsolatedLauncher(HandlerSource source, RunspaceTemplate template, PayloadMode mode)
 {
     private readonly IDictionary _environment = Environment.GetEnvironmentVariables();
-    private readonly byte[] _registration;
-
-    public IsolatedLauncher(HandlerSource source, RunspaceTemplate template, PayloadMode mode) => _registration = Frames.Encode(writer =>
+    private readonly string[] _folders = [Path.GetDirectoryName(typeof(IsolatedLauncher).Assembly.Location)!, template.Folder];
+    private readonly byte[] _registration = Frames.Encode(writer =>
     {
         writer.WriteBytes(Frames.Encode(source.Write));
         template.Write(writer);
         writer.Write((byte)mode);
     });
+
+    /// <summary>Returns the error that ends the handler, because the process of an attempt did not begin it.</summary>
+    public CommandException DescribeFailedStart(string? reason) => new(
+        new Failure("ProcessNotStarted", ErrorCategory.ResourceUnavailable, "Fix the cause, and restart the worker.", EndsPipeline: true),
+        Array.Find(_folders, folder => !Directory.Exists(folder)) is { } missing
+            ? $"-Isolated cannot start an attempt, because the folder {missing} no longer exists; restart the worker with a module and "
+                + "a current folder that exist"
+            : $"-Isolated cannot start an attempt, so restart the worker after you have fixed this: {reason}");
 
     /// <summary>Returns the request that an <see cref="IsolatedSession"/> reads. Without a message, it only initializes.</summary>
     public byte[] CreateRequest(WiberMessage? message) => Frames.Encode(writer =>

@@ -68,12 +68,15 @@ internal sealed class IsolatedSession : IDisposable
         string? reason = RunToEnd(runner, attempt);
         if (message is not null && reason is not null)
         {
-            reason = HandlerScript.DescribeInitialization(reason);
+            reason = runner.IsOpen ? HandlerScript.DescribeInitialization(reason) : reason;
         }
         else if (message is not null)
         {
+            // A finally block may need a program of the initialization, such as a tunnel.
+            int[] earlier = attempt.UsesPrograms ? ProcessGroup.FindPrograms() : [];
             _running = attempt = new ScriptAttempt(message, _stopping.Token)
             {
+                FindPrograms = () => [.. ProcessGroup.FindPrograms().Except(earlier)],
                 Kept = message.Stored.Job is { KeepsOutput: true }
                     ? new KeptOutput
                     {
