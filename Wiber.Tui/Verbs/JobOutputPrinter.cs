@@ -60,15 +60,15 @@ internal static class JobOutputPrinter
     {
         try
         {
-            return await client.GetLastOutputAsync(job, cancellationToken) is not { } output ? []
-                : output.Truncated ? [.. SplitLines(output), "(truncated)"]
-                : SplitLines(output);
+            return await client.GetLastOutputAsync(job, cancellationToken) is { } output ? Describe(output) : [];
         }
         catch (WiberApiException error)
         {
             return [$"(unavailable: {error.Message})"];
         }
     }
+
+    public static string[] Describe(JobOutput output) => output.Truncated ? [.. SplitLines(output), "(truncated)"] : SplitLines(output);
 
     private static string[] SplitLines(JobOutput output) =>
         PlainText.Of(output.GetText()).TrimEnd('\r', '\n').Split(["\r\n", "\n"], StringSplitOptions.None);

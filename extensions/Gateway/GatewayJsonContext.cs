@@ -38,6 +38,7 @@ namespace Wiber.Gateway;
 [JsonSerializable(typeof(JobChangeLine))]
 [JsonSerializable(typeof(ProblemsFrame))]
 [JsonSerializable(typeof(OldestJobResponse))]
+[JsonSerializable(typeof(OutputView))]
 [JsonSerializable(typeof(ClientsFrame))]
 [JsonSerializable(typeof(DeadLetterSummary))]
 [JsonSerializable(typeof(DeadLetterPage))]

@@ -164,6 +164,9 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await Cluster.WaitForCatchUpAsync();
 
         IPage page = await Browser.OpenAsync("schedules?filter=dusk");
+
+        // A node of 0.7.0 does not have this route.
+        await page.RouteAsync(url => url.Contains("/jobs/lines", StringComparison.Ordinal), route => route.AbortAsync());
         await Expect(page.Locator(".runs a")).ToHaveTextAsync("dead");
         await AxeCheck.PassOnDeskAndPhoneAsync(page, "a schedule's runs");
         await page.Locator(".runs a").ClickAsync();
@@ -214,6 +217,7 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
                 job.WriteOutput("<b>first</b>");
                 await seen.Task.WaitAsync(token);
                 job.WriteOutput("last");
+                await job.StoreOutputAsync(OutgoingMessage.Text("the result"), token);
                 job.FailPermanently("no film");
             },
             deadline.Token);
@@ -222,7 +226,7 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
 
         await Expect(page.GetByLabel("Output")).ToHaveTextAsync("<b>first</b>");
         seen.SetResult();
-        await Expect(page.GetByLabel("Output")).ToContainTextAsync("<b>first</b> last");
+        await Expect(page.GetByLabel("Output")).ToHaveTextAsync("the result");
         await page.Keyboard.PressAsync("Escape");
         await page.GetByRole(AriaRole.Combobox, new() { Name = "Period of the chart" }).SelectOptionAsync("30 days");
         await page.GetByRole(AriaRole.Img, new() { Name = "Jobs per hour: done 0, dead 1" }).WaitForAsync();

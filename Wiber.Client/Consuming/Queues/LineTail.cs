@@ -8,8 +8,8 @@ internal sealed class LineTail
 {
     private const int LineCharsMax = 4_000;
 
-    /// <summary>Leaves space for the ellipsis of a line that has lost its start.</summary>
-    private const int CharsMax = PrintedLines.CharsMax - 1;
+    /// <summary>Every job that prints has a buffer, so it must stay off the large object heap. It is less than a request holds.</summary>
+    private const int CharsMax = 40_000;
 
     private readonly object _gate = new();
     private char[] _buffer = [];

@@ -9,7 +9,7 @@ namespace Wiber.Node.Api.Jobs;
 /// <param name="Attempt">The number of that attempt.</param>
 /// <param name="Line">The number of its next line, or 0 if it is complete.</param>
 /// <param name="FailedUs">The time of the latest failure that was reported.</param>
-/// <param name="HasLast">Whether that attempt can be the job's last, because no failure was reported after it.</param>
+/// <param name="HasLast">Whether that attempt can be the job's last, because no sign of another was seen after it.</param>
 internal readonly record struct FollowCursor(long Index, long StartedMs, int Attempt, long Line, long FailedUs, bool HasLast)
 {
     /// <exception cref="ProblemException">The text is not a cursor.</exception>

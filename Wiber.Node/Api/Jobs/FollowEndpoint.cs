@@ -40,14 +40,15 @@ internal sealed class FollowEndpoint(
         reader.Attempts.KeepsPayloads = true;
         FoundJob job = reader.Find(position.Topic, Resolve(reader, caller, position));
         JobId id = job.Id;
+        var key = new FollowKey(queue, position.Topic, id);
         bool follows = job.Status < JobStatus.Done;
-        if (follows && !table.TryEnter(queue, position.Topic, id))
+        if (follows && !table.TryEnter(key, caller.Grant?.Name))
         {
             throw new ProblemException(new Problem(
                 StatusCodes.Status409Conflict,
                 ProblemCode.TooManyInGroup,
-                $"the limit of followed jobs is reached: {FollowTable.JobsPerQueueMax} per queue and {FollowTable.JobsMax} in all queues; "
-                + "stop following another job"));
+                $"the limit of followed jobs is reached: {FollowTable.JobsPerTokenMax} per token, {FollowTable.JobsPerQueueMax} per queue "
+                + $"and {FollowTable.JobsMax} in all queues; stop following another job"));
         }
 
         FollowPage page;
@@ -56,7 +57,7 @@ internal sealed class FollowEndpoint(
             // Without a cursor, no worker has been asked for lines, so none are in flight.
             for ((int polls, int latePolls) = (0, after is null ? LatePollsMax : 0); ; polls++)
             {
-                page = new FollowPage(job, table.FindTail(queue, id), reader.Attempts.FindStored(position.Topic, job), after ?? default)
+                page = new FollowPage(job, table.FindTail(key), reader.Attempts.FindStored(position.Topic, job), after ?? default)
                     .Read(hasWaited: latePolls >= LatePollsMax);
                 latePolls += page.AwaitsLines ? 1 : 0;
                 if (page.Cursor != after || page.IsLast || job.Id != id || stopping.IsCancellationRequested
@@ -74,7 +75,7 @@ internal sealed class FollowEndpoint(
         {
             if (follows)
             {
-                table.Exit(queue, id);
+                table.Exit(key, caller.Grant?.Name);
             }
         }
 

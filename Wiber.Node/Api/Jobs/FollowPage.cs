@@ -31,6 +31,10 @@ internal sealed class FollowPage(FoundJob job, JobTail tail, StoredOutput? recor
     /// <summary>Whether the page ends early, because an attempt has ended whose last lines can be in flight.</summary>
     public bool AwaitsLines { get; private set; }
 
+    /// <summary>Whether another attempt follows that of the cursor.</summary>
+    private bool RunsAgain =>
+        job.Status is JobStatus.Waiting or JobStatus.Postponed || (_state.Holder is not null && (long)_state.Lease.Value > Cursor.Index);
+
     /// <summary>Fills the page. Call it once.</summary>
     /// <param name="hasWaited">Whether lines that have not arrived count as lost.</param>
     public FollowPage Read(bool hasWaited)
@@ -40,6 +44,11 @@ internal sealed class FollowPage(FoundJob job, JobTail tail, StoredOutput? recor
             if (Cursor.Line > 0 && tail.Attempts.FirstOrDefault(each => each.Lease == Cursor.Index) is { } open)
             {
                 AddLines(open);
+            }
+
+            if (Cursor.Line == 0 && RunsAgain)
+            {
+                Cursor = Cursor with { HasLast = false };
             }
 
             PrintedLines? next = tail.Attempts.FirstOrDefault(each => each.Lease > Cursor.Index);

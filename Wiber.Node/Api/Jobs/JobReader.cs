@@ -96,6 +96,9 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
             : job;
     }
 
+    /// <summary>Whether a position has the number of another topic. Rights are checked by name, so nothing of that job may be revealed.</summary>
+    public bool IsForeign(string topic, JobId id) => broker.FindTopicName(id.Partition.Topic) is { } name && name != topic;
+
     /// <summary>The job's message, or its dead letter if the message was removed; otherwise null.</summary>
     public JobMessage? FindMessage(string topic, FoundJob job) =>
         broker.FindTopicName(job.Id.Partition.Topic) != topic ? null
@@ -112,7 +115,7 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
         JobAttempt? attempt = CanRead ? _attempts.Find(topic, job) : null;
         string? client = state.Holder is { } holder ? Read(jobs => jobs.FindMember(holder)?.Client) : note.Client;
         bool isDelayed = job.Status is JobStatus.Retrying or JobStatus.Postponed;
-        (string? parent, RunSummary? run, int? followUpLevel) = Runs.DescribeMember(queue, job.Id);
+        (string? parent, RunSummary? run, int? followUpLevel) = IsForeign(topic, job.Id) ? default : Runs.DescribeMember(queue, job.Id);
         return new QueueJob
         {
             Queue = queue,

@@ -92,6 +92,7 @@ internal sealed class JobStatusQuery(
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);
         waiting.CancelAfter(waitMs);
         long[]? failedUs = null;
+        bool[] isForeign = Array.ConvertAll(jobs, job => reader.IsForeign(job.Topic, job.Id));
         try
         {
             // Even a watch that is already replaced looks once, so that a steady stream of replacements cannot starve its jobs.
@@ -100,7 +101,11 @@ internal sealed class JobStatusQuery(
                 LogIndex seen = broker.AppliedIndex;
                 FoundJob[] found = reader.Read(queue => Array.ConvertAll(jobs, job => queue.Find(job.Id)));
                 long[] before = failedUs ??= Array.ConvertAll(found, FailedUs);
-                int[] changed = [.. Enumerable.Range(0, jobs.Length).Where(i => found[i].Status >= JobStatus.Done || FailedUs(found[i]) > before[i])];
+                int[] changed =
+                [
+                    .. Enumerable.Range(0, jobs.Length)
+                        .Where(i => isForeign[i] || found[i].Status >= JobStatus.Done || FailedUs(found[i]) > before[i]),
+                ];
                 if (changed.Length > 0)
                 {
                     return changed;

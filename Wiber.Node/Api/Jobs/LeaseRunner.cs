@@ -45,7 +45,7 @@ internal sealed class LeaseRunner(
 
         if (request.ResolvePrinted(broker, Caller.Of(context.Request), outlook.Member.Topics) is var (job, printed))
         {
-            follows.Add(_poll.Group, job, printed);
+            follows.Add(new FollowKey(_poll.Group, printed.Job.Topic, job), Caller.Of(context.Request).Grant?.Name, printed);
         }
 
         var exchange = new LeaseExchange(broker, failingWorkers, this, command, failures, outlook, waitMs) { Outputs = request.Outputs };

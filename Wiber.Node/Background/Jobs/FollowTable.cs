@@ -3,6 +3,9 @@ using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Background.Jobs;
 
+/// <summary>A followed job. It includes the topic's name, because rights apply to that name, while a client can send any number.</summary>
+internal readonly record struct FollowKey(string Queue, string Topic, JobId Job);
+
 /// <summary>
 /// The jobs that clients follow on this leader, with their latest lines. Heartbeats tell the workers which lines to send. Nothing is
 /// written to the log. Thread-safe.
@@ -14,13 +17,16 @@ internal sealed class FollowTable : IBackgroundTask
 
     public const int JobsPerQueueMax = 64;
 
-    /// <summary>A job without a request is dropped after this many rounds of a second.</summary>
+    /// <summary>Requests without a token have only the other limits.</summary>
+    public const int JobsPerTokenMax = 32;
+
+    /// <summary>A claim without a request is released after this many rounds of a second.</summary>
     private const int RoundsMax = 15;
 
     private const int SignalCount = 64;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<(string Queue, JobId Job), Entry> _entries = [];
+    private readonly Dictionary<FollowKey, Entry> _entries = [];
 
     /// <summary>Queues share them by the hash of their name. They have no timer, so they are not disposed.</summary>
     private readonly CancellationTokenSource?[] _signals = new CancellationTokenSource?[SignalCount];
@@ -29,35 +35,35 @@ internal sealed class FollowTable : IBackgroundTask
 
     public string Name => "follow_expiry";
 
-    /// <summary>Notes a request, which must then <see cref="Exit"/>. Returns false if too many other jobs have requests.</summary>
-    public bool TryEnter(string queue, string topic, JobId job)
+    /// <summary>Notes a request, which must then <see cref="Exit"/>. Returns false at a limit.</summary>
+    public bool TryEnter(FollowKey key, string? token)
     {
         lock (_gate)
         {
-            if (Open(queue, topic, job) is not { } entry)
+            if (Open(key, token ?? "") is not { } entry)
             {
                 return false;
             }
 
-            entry.Requests++;
+            entry.Claims[token ?? ""].Requests++;
             if (entry.Watch == 0)
             {
                 // Within the range of exact JSON numbers.
                 entry.Watch = (long)(RandomNumber.Next() >> 12) + 1;
-                _ = SignalOf(queue)?.CancelAsync();
-                SignalOf(queue) = null;
+                _ = SignalOf(key.Queue)?.CancelAsync();
+                SignalOf(key.Queue) = null;
             }
 
             return true;
         }
     }
 
-    public void Exit(string queue, JobId job)
+    public void Exit(FollowKey key, string? token)
     {
         lock (_gate)
         {
-            Entry entry = _entries[(queue, job)];
-            (entry.Requests, entry.Round) = (entry.Requests - 1, _round);
+            Claim claim = _entries[key].Claims[token ?? ""];
+            (claim.Requests, claim.Round) = (claim.Requests - 1, _round);
         }
     }
 
@@ -65,11 +71,11 @@ internal sealed class FollowTable : IBackgroundTask
     /// Ignores lines that continue those of another watch, because their worker will send all again. It adds the last lines of an
     /// attempt even without a follower, which may still be looking for this leader.
     /// </summary>
-    public void Add(string queue, JobId job, PrintedLines lines)
+    public void Add(FollowKey key, string? token, PrintedLines lines)
     {
         lock (_gate)
         {
-            Entry? entry = lines.Watch is null ? Open(queue, lines.Job.Topic, job) : _entries.GetValueOrDefault((queue, job));
+            Entry? entry = _entries.GetValueOrDefault(key) ?? (lines.Watch is null ? Open(key, token ?? "") : null);
             if (entry is not null && entry.Watch == (lines.Watch ?? entry.Watch))
             {
                 entry.Tail = entry.Tail.Add(lines);
@@ -77,11 +83,11 @@ internal sealed class FollowTable : IBackgroundTask
         }
     }
 
-    public JobTail FindTail(string queue, JobId job)
+    public JobTail FindTail(FollowKey key)
     {
         lock (_gate)
         {
-            return _entries.GetValueOrDefault((queue, job))?.Tail ?? JobTail.Empty;
+            return _entries.GetValueOrDefault(key)?.Tail ?? JobTail.Empty;
         }
     }
 
@@ -111,11 +117,14 @@ internal sealed class FollowTable : IBackgroundTask
         lock (_gate)
         {
             _round++;
-            foreach (((string, JobId) key, Entry entry) in _entries)
+            foreach (Entry entry in _entries.Values)
             {
-                if (entry.Requests == 0 && _round - entry.Round > RoundsMax)
+                foreach ((string token, Claim claim) in entry.Claims)
                 {
-                    _entries.Remove(key);
+                    if (claim.Requests == 0 && _round - claim.Round > RoundsMax)
+                    {
+                        Release(entry, token);
+                    }
                 }
             }
         }
@@ -126,45 +135,60 @@ internal sealed class FollowTable : IBackgroundTask
     private ref CancellationTokenSource? SignalOf(string queue) => ref _signals[(uint)queue.GetHashCode(StringComparison.Ordinal) % SignalCount];
 
     private IEnumerable<Entry> ListFollowed(string queue, GroupMember member) =>
-        _entries.Values.Where(entry => entry.Watch != 0 && entry.Queue == queue && member.Topics.Contains(entry.Topic));
+        _entries.Values.Where(entry => entry.Watch != 0 && entry.Key.Queue == queue && member.Topics.Contains(entry.Key.Topic));
 
-    /// <summary>At a limit, the job that has had no request for the longest time is dropped.</summary>
-    private Entry? Open(string queue, string topic, JobId job)
+    /// <summary>Charges a job to a token. At a limit, only that token's idle claims are released, oldest first.</summary>
+    private Entry? Open(FollowKey key, string token)
     {
-        if (_entries.TryGetValue((queue, job), out Entry? known))
+        Entry? entry = _entries.GetValueOrDefault(key);
+        while (entry?.Claims.ContainsKey(token) != true)
         {
-            return known;
-        }
-
-        bool isQueueFull = _entries.Values.Count(entry => entry.Queue == queue) >= JobsPerQueueMax;
-        if (isQueueFull || _entries.Count >= JobsMax)
-        {
-            if (_entries.Values.Where(entry => entry.Requests == 0 && (!isQueueFull || entry.Queue == queue)).MinBy(entry => entry.Round)
-                is not { } idle)
+            Entry[] own = [.. _entries.Values.Where(each => each.Claims.ContainsKey(token))];
+            bool isQueueFull = entry is null && _entries.Keys.Count(each => each.Queue == key.Queue) >= JobsPerQueueMax;
+            if (!isQueueFull && (entry is not null || _entries.Count < JobsMax) && (token.Length == 0 || own.Length < JobsPerTokenMax))
+            {
+                entry = _entries[key] = entry ?? new Entry(key);
+                entry.Claims.Add(token, new Claim { Round = _round });
+            }
+            else if (own.Where(each => each.Claims[token].Requests == 0 && (!isQueueFull || each.Key.Queue == key.Queue))
+                .MinBy(each => each.Claims[token].Round) is { } idle)
+            {
+                Release(idle, token);
+            }
+            else
             {
                 return null;
             }
-
-            _entries.Remove((idle.Queue, idle.Job));
         }
 
-        return _entries[(queue, job)] = new Entry(queue, topic, job) { Round = _round };
+        return entry;
     }
 
-    private sealed class Entry(string queue, string topic, JobId job)
+    private void Release(Entry entry, string token)
     {
-        public string Queue => queue;
+        entry.Claims.Remove(token);
+        if (entry.Claims.Count == 0)
+        {
+            _entries.Remove(entry.Key);
+        }
+    }
 
-        public string Topic => topic;
+    private sealed class Claim
+    {
+        public int Requests { get; set; }
 
-        public JobId Job => job;
+        public int Round { get; set; }
+    }
+
+    private sealed class Entry(FollowKey key)
+    {
+        public FollowKey Key => key;
 
         /// <summary>The <see cref="FollowedJob.Watch"/>, or 0 before the first request.</summary>
         public long Watch { get; set; }
 
-        public int Requests { get; set; }
-
-        public int Round { get; set; }
+        /// <summary>By token name. The entry is removed with its last claim.</summary>
+        public Dictionary<string, Claim> Claims { get; } = new(StringComparer.Ordinal);
 
         public JobTail Tail { get; set; } = JobTail.Empty;
 
@@ -179,6 +203,7 @@ internal sealed class FollowTable : IBackgroundTask
             }
 
             Notified.Add(member);
+            (_, string topic, JobId job) = key;
             return new FollowedJob
             {
                 Job = new JobRange { Topic = topic, TopicNumber = job.Partition.Topic, Partition = job.Partition.Partition, Offset = job.Offset },

@@ -56,21 +56,55 @@ internal static class JobEffects
         };
     }
 
+    /// <summary>Posts the lines of an unfinished job until it ends, and then its record.</summary>
     public static async Task FollowAsync(
         WiberClient client, EventQueue events, Effect.FollowJob follow, CancellationToken replaced, CancellationToken ending)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(replaced, ending);
+        (QueueJob job, IReadOnlyList<JobLine> last, int attempt, bool isRecord) = (follow.Job, [], 0, false);
         try
         {
-            await foreach (JobLinePage page in client.FollowPagesAsync(follow.Job.Queue, follow.Job.ToRange(), either.Token))
+            await FollowLinesAsync();
+
+            // A lost worker leaves no record, and that of an earlier attempt must not replace its lines.
+            if (await client.GetLastOutputAsync(job, either.Token) is { Payload.Length: > 0 } record && !(record.Attempt?.Number < attempt))
             {
-                await events.PostAsync(new MonitorEvent.LinesArrived(follow, page), either.Token);
+                (last, isRecord) = ([.. JobOutputPrinter.Describe(record).Select(line => new JobLine { Kind = JobLine.Output, Text = line })], true);
             }
         }
         catch (WiberApiException error)
         {
-            var gap = new JobLine { Kind = JobLine.Gap, Text = $"cannot read the output: {error.Message}" };
-            await events.PostAsync(new MonitorEvent.LinesArrived(follow, new JobLinePage { Job = follow.Job, Lines = [gap] }), either.Token);
+            last = [.. last, new JobLine { Kind = JobLine.Gap, Text = $"cannot read the output: {error.Message}" }];
+        }
+
+        await events.PostAsync(new MonitorEvent.LinesArrived(follow, new JobLinePage { Job = job, Lines = last }, isRecord), either.Token);
+
+        async Task FollowLinesAsync()
+        {
+            if (job.HasEnded)
+            {
+                return;
+            }
+
+            try
+            {
+                await foreach (JobLinePage page in client.FollowPagesAsync(job.Queue, job.ToRange(), either.Token))
+                {
+                    (job, attempt) = (page.Job, page.Lines is [.., var line] ? line.Attempt : attempt);
+                    if (page.Next is null && job.HasEnded)
+                    {
+                        last = page.Lines;
+                    }
+                    else
+                    {
+                        await events.PostAsync(new MonitorEvent.LinesArrived(follow, page), either.Token);
+                    }
+                }
+            }
+            catch (WiberApiException error) when (error.Code == "unknown_path")
+            {
+                // An older leader has only records.
+            }
         }
     }
 

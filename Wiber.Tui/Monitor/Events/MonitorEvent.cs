@@ -89,7 +89,8 @@ internal abstract record MonitorEvent
 
     public sealed record JobLoaded(int Request, QueueJob Job) : Response(Request);
 
-    public sealed record LinesArrived(Effect.FollowJob Request, JobLinePage Page) : MonitorEvent;
+    /// <summary>The lines of a record replace all earlier ones.</summary>
+    public sealed record LinesArrived(Effect.FollowJob Request, JobLinePage Page, bool IsRecord = false) : MonitorEvent;
 
     public sealed record SchedulesLoaded(int Request, IReadOnlyList<Schedule> Schedules, OwnTopics? Own = null) : Response(Request);
 

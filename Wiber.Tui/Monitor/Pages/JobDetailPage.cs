@@ -34,9 +34,9 @@ internal sealed record JobDetailPage(QueueJob Job, GroupDescription? Queue, Time
         Following is null && (now.HasEnded, now.LastAttempt?.StartedAt) != (Job.HasEnded, Job.LastAttempt?.StartedAt);
 
     /// <summary>Adds lines. The page scrolls to the first lines of a running job, and then while it shows its end.</summary>
-    public JobDetailPage Add(JobLinePage page, Room room)
+    public JobDetailPage Add(JobLinePage page, bool isRecord, Room room)
     {
-        string[] all = [.. Output, .. page.Lines.Select(line => JobError.TakeStart(line.ToString(), OutputCharsMax - 1))];
+        string[] all = [.. isRecord ? [] : Output, .. page.Lines.Select(line => JobError.TakeStart(line.ToString(), OutputCharsMax - 1))];
         int free = OutputCharsMax;
         int kept = Enumerable.Reverse(all).TakeWhile(line => (free -= line.Length + 1) >= 0).Count();
         JobDetailPage next = this with

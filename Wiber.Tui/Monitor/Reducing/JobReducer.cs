@@ -83,7 +83,8 @@ internal static class JobReducer
 
     /// <summary>Many keys close a page, so its next response ends the request.</summary>
     public static Step Take(MonitorState state, MonitorEvent.LinesArrived arrived) => state.Pages.OfType<JobDetailPage>().Any()
-        ? state.Update<JobDetailPage>(page => ReferenceEquals(page.Following, arrived.Request) ? page.Add(arrived.Page, state.Room) : page)
+        ? state.Update<JobDetailPage>(page =>
+            ReferenceEquals(page.Following, arrived.Request) ? page.Add(arrived.Page, arrived.IsRecord, state.Room) : page)
         : Step.Of(state, new Effect.StopFollowingJob());
 
     public static Step OpenRun(MonitorState state, ScheduleRun run) => run.Run is not null

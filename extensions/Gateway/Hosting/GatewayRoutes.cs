@@ -40,6 +40,7 @@ internal sealed class GatewayRoutes(WebApplication app, GatewayScope admins, ILo
         Get("/live/groups/{group}", scope => scope.Hub.Groups.HandleGroupAsync);
         Get("/live/groups/{group}/jobs", scope => new JobsEndpoint(scope.Gateway).HandleListAsync);
         Post("/live/job", scope => new JobsEndpoint(scope.Gateway).HandleJobAsync);
+        Post("/live/job-output", scope => new JobsEndpoint(scope.Gateway).HandleOutputAsync);
 
         Get("/cluster/problems", scope => scope.Hub.Problems.HandleAsync);
         Get("/cluster/topics", scope => scope.Hub.Topics.HandleSearchAsync);

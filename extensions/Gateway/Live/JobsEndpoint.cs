@@ -87,6 +87,15 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
         await JsonAnswer.WriteAsync(context, views[0], GatewayJsonContext.Default.JobView);
     }
 
+    /// <summary><c>POST /live/job-output</c>: reads the record of the job in the body.</summary>
+    public async Task HandleOutputAsync(HttpContext context)
+    {
+        QueueJob job = await JsonAnswer.ReadAsync(context, GatewayJsonContext.Default.QueueJob, JobBytesMax);
+        JobOutput? output = await gateway.Client.GetLastOutputAsync(job, context.RequestAborted);
+        var view = new OutputView(output is null ? null : PlainText.Of(output.GetText()), output?.Truncated ?? false);
+        await JsonAnswer.WriteAsync(context, view, GatewayJsonContext.Default.OutputView);
+    }
+
     private static DateTimeOffset? ReadTime(IQueryCollection query, string name) =>
         (string?)query[name] is not { } text ? null
         : Instant.TryParseTyped(text, DateTimeStyles.AssumeUniversal, out DateTimeOffset time) ? time
@@ -101,6 +110,9 @@ internal sealed record CausesView(IReadOnlyList<JobCause> Causes, int CauseCount
 
 /// <inheritdoc cref="JobPage"/>
 internal sealed record JobViewPage(IReadOnlyList<JobView> Jobs, string? Next, RunSummary? Run = null);
+
+/// <summary>The text is null if the job has no output.</summary>
+internal sealed record OutputView(string? Text, bool Truncated);
 
 /// <summary>A job with the values of its table row and its allowed actions.</summary>
 internal sealed record JobView(

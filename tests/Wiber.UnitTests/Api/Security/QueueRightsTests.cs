@@ -145,6 +145,38 @@ public sealed class QueueRightsTests(GuardedNode node) : IClassFixture<GuardedNo
         await AssertLacksAsync("the right", other.GetQueueHistoryAsync(Queue));
     }
 
+    [Fact]
+    public async Task The_number_of_a_topic_reveals_nothing_under_the_name_of_another()
+    {
+        const string Queue = "kiln.import";
+        await Admin.CreateQueueAsync(Queue);
+        await Admin.CreateScheduleAsync("kiln.nightly", "0 2 29 2 *", Queue, "row");
+        await Admin.RunScheduleAsync("kiln.nightly");
+        var job = new JobRange { Topic = Queue, Partition = 0, Offset = 0 };
+        var join = new GroupJoin { Topics = [Queue], Queue = true, SessionTimeoutMs = 300_000 };
+        var poll = new LeaseRequest { JoinedAt = (await Admin.JoinGroupAsync(Queue, "m", join)).JoinedAt, After = 0 };
+        long lease = (await Admin.LeaseAsync(Queue, "m", poll with { Max = 1 }, TimeSpan.FromSeconds(60))).Lease;
+        WiberClient other = Connect(await node.AddTokenAsync(
+            "other-topics", ApiRole.Read, TokenRights.Parse($"allow:read:group:{Queue} allow:read:topic:mine")));
+        Task<JobLinePage> FollowAsync(WiberClient client) => client.FollowPagesAsync(Queue, job, default).FirstAsync().AsTask();
+        job = (await FollowAsync(Admin)).Job.ToRange();
+        var printed = new PrintedLines { Job = job, Lease = lease, Attempt = 1, StartedAt = DateTimeOffset.UtcNow, First = 1, Lines = ["secret"] };
+        await Admin.LeaseAsync(Queue, "m", poll with { After = lease, Printed = printed });
+        JobLinePage allowed = await FollowAsync(Admin);
+        Assert.Equal("secret", Assert.Single(allowed.Lines).Text);
+        Assert.NotNull(allowed.Job.Run);
+
+        job = job with { Topic = "mine" };
+        JobLinePage page = await FollowAsync(other);
+
+        Assert.Equal(("unknown", null), (page.Job.State, page.Job.Run));
+        Assert.Empty(page.Lines);
+
+        // A watch that waited would reveal when the job ends.
+        JobPage watched = await other.WatchJobsAsync(Queue, [job], "w", TimeSpan.FromSeconds(5), includesOutput: false);
+        Assert.Equal("unknown", Assert.Single(watched.Jobs).State);
+    }
+
     private static async Task AssertLacksAsync(string missing, Task call)
     {
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => call);

@@ -4,8 +4,10 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Node.Api.Jobs;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
@@ -15,6 +17,17 @@ namespace Wiber.UnitTests.Client.Consuming;
 /// <summary>Goal: a follower gets each line of a job once, or a gap in its place. Method: real workers on a real node.</summary>
 public sealed class JobFollowingTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime, IDisposable
 {
+    private static readonly PrintedLines Printed = new()
+    {
+        Job = new() { Topic = "t", Partition = 0, Offset = 0 },
+        Lease = 7,
+        Attempt = 1,
+        StartedAt = default,
+        First = 1,
+        Lines = ["not yet"],
+        Ended = true,
+    };
+
     private readonly CancellationTokenSource _deadline = new(TimeSpan.FromMinutes(2));
     private readonly WiberClient _client = new([node.Http.BaseAddress!]);
 
@@ -170,15 +183,8 @@ public sealed class JobFollowingTests(SingleNode node) : IClassFixture<SingleNod
     [Fact]
     public void The_leader_merges_repeated_lines_and_bounds_lines_and_jobs()
     {
-        static PrintedLines Print(long lease, int first, int count) => new()
-        {
-            Job = new() { Topic = "t", Partition = 0, Offset = 0 },
-            Lease = lease,
-            Attempt = 1,
-            StartedAt = default,
-            First = first,
-            Lines = [.. Enumerable.Range(first, count).Select(line => $"{line}")],
-        };
+        static PrintedLines Print(long lease, int first, int count) =>
+            Printed with { Lease = lease, First = first, Lines = [.. Enumerable.Range(first, count).Select(line => $"{line}")], Ended = false };
 
         JobTail tail = JobTail.Empty.Add(Print(7, 3, 3)).Add(Print(7, 1, 3)).Add(Print(7, 2, 1)).Add(Print(7, 6, 1));
         Assert.Equal("1 2 3 4 5 6", string.Join(' ', Assert.Single(tail.Attempts).Lines));
@@ -186,12 +192,59 @@ public sealed class JobFollowingTests(SingleNode node) : IClassFixture<SingleNod
         Assert.InRange(tail.Attempts.Sum(each => each.Lines.Count), 4_000, 8_192);
 
         var table = new FollowTable();
-        JobId At(int offset) => new(new(1, 0), offset);
-        Assert.Equal(FollowTable.JobsPerQueueMax, Enumerable.Range(0, 100).Count(offset => table.TryEnter("q", "t", At(offset))));
-        Assert.True(table.TryEnter("other", "t", At(0)));
-        table.Exit("q", At(0));
-        Assert.True(table.TryEnter("q", "t", At(100)));
+        Assert.Equal(FollowTable.JobsPerQueueMax, Enumerable.Range(0, 100).Count(offset => table.TryEnter(At("q", offset), token: null)));
+        Assert.True(table.TryEnter(At("other", 0), token: null));
+        table.Exit(At("q", 0), token: null);
+        Assert.True(table.TryEnter(At("q", 100), token: null));
     }
+
+    [Fact]
+    public void A_token_neither_uses_up_the_followed_jobs_nor_evicts_those_of_another()
+    {
+        var table = new FollowTable();
+        FollowKey shared = At("q", 0);
+        table.TryEnter(shared, "modest");
+        table.Add(shared, "worker", Printed);
+        table.Exit(shared, "modest");
+
+        table.TryEnter(shared, "greedy");
+        table.Exit(shared, "greedy");
+        int accepted = Enumerable.Range(1, 1_000).Count(offset => table.TryEnter(At($"q{offset % 8}", offset), "greedy"));
+
+        Assert.Equal(FollowTable.JobsPerTokenMax, accepted);
+        Assert.Single(table.FindTail(shared).Attempts);
+        Assert.True(table.TryEnter(At("q1", 0), "modest"));
+    }
+
+    [Theory]
+    [InlineData("postponed", null)]
+    [InlineData("waiting", null)]
+    [InlineData("running", "older worker")]
+    public void An_attempt_without_lines_after_one_that_did_not_fail_is_a_gap(string seen, string? holder)
+    {
+        JobId id = At("q", 0).Job;
+        JobTail tail = JobTail.Empty.Add(Printed);
+        var between = new FoundJob(id, Enum.Parse<JobStatus>(seen, ignoreCase: true), new JobState { Holder = holder, Lease = new(9) });
+
+        FollowPage first = new FollowPage(between, tail, record: null, cursor: default).Read(hasWaited: true);
+        FollowPage last = new FollowPage(new FoundJob(id, JobStatus.Done, null), tail, record: null, first.Cursor).Read(hasWaited: true);
+
+        Assert.Equal(["not yet", "[the last attempt has no kept output]"], first.Lines.Concat(last.Lines).Select(line => line.ToString()));
+    }
+
+    [Fact]
+    public void The_tail_of_a_long_output_is_not_a_large_object()
+    {
+        (var tail, string text) = (new LineTail(), new string('x', 200_000));
+        new LineTail().Add(text);
+        long before = GC.GetAllocatedBytesForCurrentThread();
+
+        tail.Add(text);
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 1, 84_999);
+    }
+
+    private static FollowKey At(string queue, int offset) => new(queue, "t", new(new(1, 0), offset));
 
     private async Task<JobHandle> StartAsync(string queue, bool keepsOutput)
     {

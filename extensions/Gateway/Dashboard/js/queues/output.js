@@ -1,12 +1,12 @@
-// The output of an open job: its lines as it prints them, or the kept output of its last attempt.
+// The output of an open job: its lines as it prints them, and its record after it has ended.
 
-import { get, path, query } from '../core/api.js';
+import { ApiError, get, path, post, query } from '../core/api.js';
 import { h, setHidden, setText } from '../core/dom.js';
 import { Poll } from '../core/poll.js';
 
 /**
  * @typedef {import('./job.js').Job} Job
- * @typedef {{ kind: 'output' | 'gap' | 'notice', text: string }} Line
+ * @typedef {{ kind: 'output' | 'gap' | 'notice', attempt: number, text: string }} Line
  */
 
 const linesMax = 10_000;
@@ -28,6 +28,9 @@ export function outputBlock() {
   let after = null;
   let chars = 0;
 
+  /** The attempt of the latest line. */
+  let attempt = 0;
+
   /** The outcome whose output is complete, if any. */
   let shown = '';
   const poll = new Poll(read, draw, failure => setText(status, `Cannot read the output: ${failure.message}`), pauseMs);
@@ -35,19 +38,13 @@ export function outputBlock() {
 
   /** @param {AbortSignal} signal */
   async function read(signal) {
-    const { topic, topicNumber, partition, offset } = job;
     try {
-      const page = await get(path`/v1/groups/${job.queue}/jobs/lines` + query({ topic, topicNumber, partition, offset, after, waitMs }), signal);
-
-      // A hidden tab draws no frames, so the lines are added here.
-      if (!signal.aborted) {
-        append(page.lines, page.next !== null || after !== null);
-        after = page.next;
-        if (after === null) {
-          shown = outcomeOf(page.job);
-          poll.stop();
-          draw();
-        }
+      const last = after !== null || unfinished.includes(job.state) ? await readLines(signal) : job;
+      if (last) {
+        await readRecord(last, signal);
+        shown = outcomeOf(last);
+        poll.stop();
+        draw();
       }
     } catch (error) {
       await new Promise(resolve => { setTimeout(resolve, 1_000); });
@@ -55,15 +52,54 @@ export function outputBlock() {
     }
   }
 
+  /**
+   * @param {AbortSignal} signal
+   * @returns {Promise<Job | null>} the job if no more lines follow
+   */
+  async function readLines(signal) {
+    const { topic, topicNumber, partition, offset } = job;
+    try {
+      const page = await get(path`/v1/groups/${job.queue}/jobs/lines` + query({ topic, topicNumber, partition, offset, after, waitMs }), signal);
+      signal.throwIfAborted();
+
+      // A hidden tab draws no frames, so the lines are added here.
+      append(page.lines);
+      after = page.next;
+      job = after === null ? { ...job, ...page.job } : job;
+      return after === null ? job : null;
+    } catch (error) {
+      // An older leader has only records.
+      if (error instanceof ApiError && error.code === 'unknown_path') {
+        return job;
+      }
+
+      throw error;
+    }
+  }
+
+  /**
+   * @param {Job} last
+   * @param {AbortSignal} signal
+   */
+  async function readRecord({ queue, topic, topicNumber, partition, offset, state, lastAttempt }, signal) {
+    const record = await post('/live/job-output', { queue, topic, topicNumber, partition, offset, state, lastAttempt }, signal);
+    signal.throwIfAborted();
+
+    // A lost worker leaves no record, and that of an earlier attempt must not replace its lines.
+    if (record.text && (lastAttempt?.number ?? attempt) >= attempt) {
+      content.replaceChildren(record.text);
+      setText(heading, record.truncated ? 'Output (truncated)' : 'Output');
+    }
+
+    setHidden(text, !content.hasChildNodes());
+  }
+
   function draw() {
     setText(status, '');
   }
 
-  /**
-   * @param {Line[]} lines
-   * @param {boolean} isLive
-   */
-  function append(lines, isLive) {
+  /** @param {Line[]} lines */
+  function append(lines) {
     const isAtEnd = content.scrollTop + content.clientHeight >= content.scrollHeight - 4;
     for (const { kind, text: line } of lines) {
       const element = kind === 'output' ? h('span', { text: `${line}\n` }) : h('span', { class: kind === 'gap' ? 'fair' : 'hint', text: `[${line}]\n` });
@@ -71,6 +107,7 @@ export function outputBlock() {
       content.append(element);
     }
 
+    attempt = lines.at(-1)?.attempt ?? attempt;
     for (let excess = content.childElementCount - linesMax; excess > 0 || chars > charsMax; excess--) {
       chars -= content.firstChild.textContent.length;
       content.firstChild.remove();
@@ -78,7 +115,7 @@ export function outputBlock() {
     }
 
     setHidden(text, content.childElementCount === 0);
-    if (isLive && isAtEnd) {
+    if (isAtEnd) {
       content.scrollTop = content.scrollHeight;
     }
   }
@@ -96,7 +133,7 @@ export function outputBlock() {
       // A delayed message gets its position in the queue when it is due.
       if (!poll.isRunning && shown !== outcomeOf(job) && job.topic !== 'wiber.delayed') {
         content.replaceChildren();
-        chars = 0;
+        [chars, attempt, after] = [0, 0, null];
         setText(heading, 'Output');
         poll.start();
       }
@@ -106,4 +143,4 @@ export function outputBlock() {
 }
 
 /** @param {Job} job */
-const outcomeOf = ({ state, lastAttempt }) => unfinished.includes(state) ? 'unfinished' : `${state} ${lastAttempt?.startedAt}`;
+const outcomeOf = ({ state, lastAttempt }) => `${unfinished.includes(state) ? 'unfinished' : state} ${lastAttempt?.startedAt}`;
