@@ -120,9 +120,9 @@ internal sealed class ChildPlan
 
         // Each type has its own positions, so that a deploy can add or remove one. A run that has counted all types together
         // continues to.
-        if (child.TypeNames is { } names && (run is null || _runs.FindSiblings(run, lane, _at) is null))
+        if (child.Type is { } type && (run is null || _runs.FindSiblings(run, lane, _at) is null))
         {
-            lane = unchecked((long)LogHash.Mix((ulong)NumberType(run, partition.Topic, names), (ulong)lane));
+            lane = unchecked((long)LogHash.Mix((ulong)NumberType(run, partition.Topic, type), (ulong)lane));
         }
 
         if (!Siblings.TryGetValue(lane, out SiblingCount count))
@@ -141,15 +141,18 @@ internal sealed class ChildPlan
     }
 
     /// <summary>All names of a type share a number, so a renamed type keeps its positions, also without its former name.</summary>
-    private long NumberType(StoredRun? run, int topic, string[] names)
+    private long NumberType(StoredRun? run, int topic, JobTypeNames type)
     {
         long? Find(KeyHash name) => TypeNumbers.TryGetValue(name, out long added) ? added
             : run is null ? null
             : _runs.FindTypeNumber(run, name);
 
         // Neither an id nor a position starts with this byte.
-        KeyHash[] hashes = Array.ConvertAll(names, name => KeyHash.Of(topic, [0xfe, .. Encoding.UTF8.GetBytes(name)]));
-        long number = hashes.Select(Find).FirstOrDefault(each => each is not null) ?? unchecked((long)hashes[0].Low);
+        KeyHash Hash(string name) => KeyHash.Of(topic, [0xfe, .. Encoding.UTF8.GetBytes(name)]);
+
+        KeyHash[] hashes = Array.ConvertAll(type.StoredKeys, Hash);
+        long number = type.MatchingKeys.Select(Hash).Select(Find).FirstOrDefault(each => each is not null)
+            ?? unchecked((long)hashes[0].Low);
         foreach (KeyHash name in hashes.Where(each => Find(each) is null))
         {
             TypeNumbers.Add(name, number);
@@ -163,5 +166,5 @@ internal sealed class ChildPlan
 /// <param name="Id">The hash of its id, or null if it has none.</param>
 /// <param name="Arrival">Its job, without a position.</param>
 /// <param name="Checksum">That of its payload.</param>
-/// <param name="TypeNames">The names of its type, at least one; or null if its position does not depend on them.</param>
-internal readonly record struct Child(KeyHash? Id, JobArrival Arrival, uint Checksum, string[]? TypeNames);
+/// <param name="Type">Its type, or null if its position does not depend on that.</param>
+internal readonly record struct Child(KeyHash? Id, JobArrival Arrival, uint Checksum, JobTypeNames? Type);

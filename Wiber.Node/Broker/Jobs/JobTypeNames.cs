@@ -11,6 +11,15 @@ internal sealed record JobTypeNames(string ShortName, string[] Names)
     /// <summary>Each name is a row of the run.</summary>
     private const int NamesMax = 8;
 
+    /// <summary>Stands for all jobs that name no type.</summary>
+    public static JobTypeNames None { get; } = new("", []);
+
+    /// <summary>The keys under which a run records the type. No name contains a space.</summary>
+    public string[] StoredKeys => Names.Length > 0 ? [.. Names, $"short {ShortName}"] : [$"only {ShortName}"];
+
+    /// <summary>The keys of the same type. A short name links two types only if one of them has no other name.</summary>
+    public string[] MatchingKeys => Names.Length > 0 ? [.. Names, $"only {ShortName}"] : [$"only {ShortName}", $"short {ShortName}"];
+
     /// <summary>Returns null for a job that names no type.</summary>
     public static JobTypeNames? Read(in MessageView job)
     {

@@ -25,9 +25,9 @@ internal sealed partial class BatchApplier
                 message.Id.IsEmpty ? null : KeyHash.Of(step.Topic.Number, message.Id),
                 JobArrival.Of(message, default, each.CurrentBytes.Length, new JobStart { Parent = link }),
                 Crc32C.Compute(message.Payload),
-                !message.Id.IsEmpty || !ClusterFeature.JobConditions.IsIn(state.ClusterVersion) ? null
-                    : JobTypeNames.Read(message) is { } type ? [type.ShortName, .. type.Names]
-                    : [""]);
+                message.Id.IsEmpty && ClusterFeature.JobConditions.IsIn(state.ClusterVersion)
+                    ? JobTypeNames.Read(message) ?? JobTypeNames.None
+                    : null);
         }
 
         var first = new JobId(new TopicPartition(step.Topic.Number, step.Partition.Partition), step.Partition.EndOffset);

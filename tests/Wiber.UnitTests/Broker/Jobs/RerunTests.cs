@@ -73,6 +73,27 @@ public sealed class RerunTests
         Assert.Equal(0, StartChildren());
     }
 
+    [Theory]
+    [InlineData("Create.Command", "Delete.Command", 1)]
+    [InlineData("Create.Command", "Add.Command Create.Command", 0)]
+    [InlineData("Create.Command", "", 0)]
+    [InlineData("", "Create.Command", 0)]
+    public void A_short_name_identifies_the_type_of_a_child_only_if_it_has_no_other(string first, string second, int stored)
+    {
+        using var bench = new JobBench();
+        int StartChild(string names) => bench.Node.Start(
+            0,
+            [new TestMessage("7") { Headers = [new("wiber-job-type", "Command"), new("wiber-job-type-names", names)] }],
+            parent: new($"{ModelWorld.Queue}/night", 0, 0, false)).StoredCount;
+        bench.Start("night");
+        bench.LeaseAll();
+        Assert.Equal(1, StartChild(first));
+        bench.Fail("night");
+
+        Assert.Contains("night", bench.LeaseAll(), StringComparison.Ordinal);
+        Assert.Equal(stored, StartChild(second));
+    }
+
     [Fact]
     public void A_follow_up_keeps_its_counts_while_no_job_of_its_run_runs_again()
     {
