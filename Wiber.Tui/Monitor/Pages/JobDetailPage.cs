@@ -46,9 +46,12 @@ internal sealed record JobDetailPage(QueueJob Job, GroupDescription? Queue, Time
             Following = page is { Next: null, Job.Topic: not PlannedDelivery.WaitingTopic } ? null : Following,
         };
         bool isFirst = Output.Count == 0 && all.Length > 0 && page.Job.Status == JobStatus.Running;
-        bool scrolls = isFirst || (Following?.Job.HasEnded == false && Move(1, room).Top <= Top);
-        return (JobDetailPage)next.Move(scrolls ? int.MaxValue : 0, room);
+        return (JobDetailPage)next.Move(isFirst || IsScrolling(room) ? int.MaxValue : 0, room);
     }
+
+    /// <summary>Shows a newer state of the job, whose error can move the end of the output.</summary>
+    public JobDetailPage Refresh(QueueJob job, Room room) =>
+        (JobDetailPage)(this with { Job = job, Problem = null }).Move(Output.Count > 0 && IsScrolling(room) ? int.MaxValue : 0, room);
 
     public override IReadOnlyList<string> Lines(int width)
     {
@@ -63,6 +66,8 @@ internal sealed record JobDetailPage(QueueJob Job, GroupDescription? Queue, Time
                 .SelectMany(line => TextColumns.Wrap(TerminalText.Escape(line), width)),
         ];
     }
+
+    private bool IsScrolling(Room room) => Following?.Job.HasEnded == false && Move(1, room).Top <= Top;
 
     private string Format(DateTimeOffset time) => TimeZoneInfo.ConvertTime(time, Zone).ToString("yyyy-MM-dd HH:mm:ss zzz", CultureInfo.InvariantCulture);
 }

@@ -70,7 +70,7 @@ internal static class JobReducer
             return state;
         }
 
-        MonitorState next = state.Update<JobDetailPage>(page => page with { Job = loaded.Job, Problem = null });
+        MonitorState next = state.Update<JobDetailPage>(page => page.Refresh(loaded.Job, state.Room));
         return shown.HasRunAgain(loaded.Job) ? Follow(next, loaded.Job) : next;
     }
 

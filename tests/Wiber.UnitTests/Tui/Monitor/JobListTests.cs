@@ -100,6 +100,23 @@ public sealed class JobListTests
     }
 
     [Fact]
+    public void An_open_job_keeps_scrolling_after_a_failed_attempt_has_added_its_error()
+    {
+        SampleCluster cluster = Open(SampleCluster.Running()).Press('j', KeyCode.Enter).Happen(new MonitorEvent.Ticked());
+        Effect.LoadJob load = Assert.Single(cluster.Effects.OfType<Effect.LoadJob>());
+        Effect.FollowJob follow = cluster.Effects.OfType<Effect.FollowJob>().Last();
+        string[] frames = [.. Enumerable.Repeat("frame", 100)];
+        var failed = new QueueJob { Queue = "render", Topic = "videos", State = "running", LastError = string.Join('\n', frames) };
+        var lines = new JobLinePage { Job = load.Job, Next = "more", Lines = Print(follow, load.Job, frames).Page.Lines };
+        cluster.Happen(new MonitorEvent.LinesArrived(follow, lines));
+
+        cluster.Happen(new MonitorEvent.JobLoaded(load.Request, failed));
+
+        JobDetailPage page = Assert.IsType<JobDetailPage>(cluster.State.Top);
+        Assert.Equal(page.Lines(80).Count - cluster.State.Room.Height, page.Top);
+    }
+
+    [Fact]
     public void A_message_is_published_to_the_open_queue() =>
         Assert.Equal("orders", Assert.IsType<PublishPage>(Open(SampleCluster.Running()).Press('p').State.Top).Topic);
 
