@@ -1,6 +1,5 @@
 using Wiber.Client;
 using Wiber.Client.Consuming;
-using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Failover;
 
