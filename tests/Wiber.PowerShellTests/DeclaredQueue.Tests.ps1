@@ -30,7 +30,7 @@ Describe 'A declared queue' {
         "$(New-WiberQueue $queue -Attempts 5 -WarningVariable warned 3>$null)" | Should -Be "$policy"
         "$warned" | Should -Match 'keeps its policy'
         Get-WiberQueue $queue | Set-WiberQueue -Retention 30d -TimeLimit 0 -KeepOutput:$false -MaxRunning 2
-        Get-WiberQueue $queue | Out-String -Width 300 | Should -Match '1 attempt, no time limit, .* 30d, output not kept'
+        Get-WiberQueue $queue | Format-List | Out-String -Width 300 | Should -Match '1 attempt, no time limit, .* 30d, output not kept'
         (Get-WiberQueue $queue).MaxRunning | Should -Be 2
         { Set-WiberQueue $queue -Retention 7 } | Should -Throw '*with a unit*'
     }

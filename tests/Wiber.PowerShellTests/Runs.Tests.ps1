@@ -181,7 +181,7 @@ if ($Row.Amount -in 1500, 1700, 1900 -and -not (Test-Path fixed)) { throw 'no ac
         Wait-Until { Get-Alert } -For 'the alert'
         Get-Alert | Should -Match 'no account'
         $shown = Invoke-Expression $list | Out-String -Width 80
-        $shown | Should -Match '(?m)dead +\d[\dms ]+ 1999 +3 +3 nightly@\w+\s*$'
+        $shown | Should -Match '(?m)dead +\d[\dms ]+ 1999 +3 nightly@\w+\s*$'
         $shown | Should -Not -Match '\b(group|member|lag|partition|offset)'
         $shown | Should -Match '(?s)/c1500.*no account.*line 3'
 
