@@ -70,6 +70,18 @@ public sealed partial class WiberClient
         string query = $"?from={(runExisting ? "earliest" : "latest")}{(replace ? "&replace=true" : "")}";
         QueueDescription declared =
             await CallQueueAsync(HttpMethod.Put, queue, query, policy, cancellationToken).ConfigureAwait(false);
+
+        // The node keeps an omitted rate limit or deadline. Older nodes reject both, so they are only sent to remove one.
+        QueuePolicy explicitPolicy = policy with
+        {
+            RateLimit = policy.RateLimit ?? (declared.Policy.RateLimit is null ? null : "0"),
+            StartWithinMs = policy.StartWithinMs ?? (declared.Policy.StartWithinMs is null ? null : 0),
+        };
+        if (replace && explicitPolicy != policy)
+        {
+            declared = await CallQueueAsync(HttpMethod.Put, queue, query, explicitPolicy, cancellationToken).ConfigureAwait(false);
+        }
+
         return declared.Warning is { } warning ? declared with { Warning = Reword(warning) } : declared;
     }
 

@@ -229,6 +229,17 @@ public sealed class CutoverCheck
             {
                 await GroupGaps.WarnIfAheadAsync(pair, checkpoint, idle, token).ConfigureAwait(false);
             }
+
+            foreach (GroupPosition queue in
+                GroupMirror.PositionsIn(pair, all.Where(each => each is { Source.Jobs: not null, Target: not null })))
+            {
+                if (await GroupGaps.IsBehindAsync(pair, checkpoint, queue, token).ConfigureAwait(false))
+                {
+                    _reasons.Add(
+                        $"queue {queue.Group} is behind on the target, where finished jobs would run again; "
+                        + "mirror the groups, or reset it there");
+                }
+            }
         }
     }
 }

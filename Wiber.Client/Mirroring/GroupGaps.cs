@@ -2,7 +2,7 @@ using Wiber.Client.Api;
 
 namespace Wiber.Client.Mirroring;
 
-/// <summary>Finds the messages that a group has not read on the source, and will not receive on the target.</summary>
+/// <summary>Finds the messages that a group has not read on the source, and will not receive on the target, and the reverse.</summary>
 internal static class GroupGaps
 {
     /// <summary>Describes each group that has not read a source message whose copy the target's retention has removed.</summary>
@@ -41,6 +41,21 @@ internal static class GroupGaps
                 $"group {group.Group} is ahead on the target in topic \"{pair.Topic}\"; "
                 + "reset it there if it has not consumed there");
         }
+    }
+
+    /// <summary>Whether the mirror could move a group's target offset past copies that it has read on the source.</summary>
+    public static async Task<bool> IsBehindAsync(
+        PartitionPair pair, MirrorCheckpoint checkpoint, GroupPosition group, CancellationToken cancellationToken)
+    {
+        PartitionDescription target = await pair.DescribeAsync(pair.Context.Target, cancellationToken).ConfigureAwait(false);
+        long from = Math.Max(group.Target, target.FirstOffset);
+        long offset = (await OffsetTranslation.FindAsync(pair, checkpoint, from, group.Source, cancellationToken).ConfigureAwait(false)).Offset;
+        await foreach (Message _ in pair.ReadTargetAsync(from, offset, cancellationToken).ConfigureAwait(false))
+        {
+            return true;
+        }
+
+        return false;
     }
 
     /// <summary>Returns the source offset before which the target's retention has removed the copies.</summary>

@@ -46,12 +46,14 @@ internal sealed class GroupMirror(MirrorContext context)
     /// <summary>Warns about the state of a group that offsets cannot carry.</summary>
     public void WarnOfState(GroupDescription group, GroupDescription? onTarget)
     {
-        if (group.Paused && onTarget?.Paused != true)
+        if (group.Paused != (onTarget?.Paused == true))
         {
-            context.Warn($"group {group.Group} is paused on the source but not on the target");
+            context.Warn(group.Paused
+                ? $"group {group.Group} is paused on the source but not on the target"
+                : $"group {group.Group} is paused on the target but not on the source; resume it there when you move its consumers");
         }
 
-        if (StartLimits.Applies(group))
+        if (StartLimits.Applies(group, onTarget))
         {
             return;
         }
@@ -111,7 +113,7 @@ internal sealed class GroupMirror(MirrorContext context)
             (GroupDescription source, GroupDescription? target) = idle.Find(each => each.Source.Group == group.Key);
             bool hasMoved = group.Any(offset => target?.Partitions.Any(
                 each => (each.Topic, each.Partition) == (offset.Topic, offset.Partition) && each.Offset >= offset.Offset) != true);
-            if (await (StartLimits.Applies(source)
+            if (await (StartLimits.Applies(source, target)
                 ? StartLimits.CopyAsync(source, target, hasMoved, CommitAsync, cancellationToken)
                 : CommitAsync()).ConfigureAwait(false))
             {

@@ -4,18 +4,18 @@ namespace Wiber.Client.Mirroring;
 
 /// <summary>
 /// Copies the policy of a queue with a rate limit or a deadline to start. A declared queue accepts no offsets, so the copy is deleted
-/// and declared again when they move, as long as it has never run a job.
+/// and declared again when they or the policy change, as long as it has never run a job.
 /// </summary>
 internal sealed class StartLimitMirror(MirrorContext context, PatientCalls calls)
 {
-    /// <summary>Whether the target is a Wiber cluster, and the queue has a policy that must move with it.</summary>
-    public bool Applies(GroupDescription source) =>
-        !context.Target.IsKafka && source.Jobs?.Policy is { RateLimit: not null } or { StartWithinMs: not null };
+    /// <summary>Whether the target is a Wiber cluster, and the queue has a policy that must move with it, or its copy still has one.</summary>
+    public bool Applies(GroupDescription source, GroupDescription? target) =>
+        !context.Target.IsKafka && source.Jobs?.Policy is not null && (HasLimits(source) || HasLimits(target));
 
     /// <summary>Returns a text if the target's queue has another rate limit or deadline; otherwise null.</summary>
     public string? FindDifference(GroupDescription source, GroupDescription? target) =>
-        Applies(source) && LimitsOf(source) != LimitsOf(target)
-            ? $"queue {source.Group} has a rate limit or a deadline to start that the target lacks; mirror the groups, or set it there"
+        Applies(source, target) && LimitsOf(source) != LimitsOf(target)
+            ? $"queue {source.Group} has another rate limit or deadline to start on the target; mirror the groups, or set it there"
             : null;
 
     /// <summary>Commits the offsets with <paramref name="commit"/>, declares the queue, and returns whether it has those offsets.</summary>
@@ -25,20 +25,21 @@ internal sealed class StartLimitMirror(MirrorContext context, PatientCalls calls
         (WiberClient client, string queue) = (context.Target.Client, source.Group);
         if (target?.Jobs is { Policy: not null } jobs)
         {
-            if (FindDifference(source, target) is { } difference)
-            {
-                context.Warn(difference);
-            }
-
-            if (!hasMoved)
+            bool hasOtherPolicy = CopyOf(target) != CopyOf(source);
+            if (!hasMoved && !hasOtherPolicy)
             {
                 return true;
             }
 
-            if (CopyOf(target) != CopyOf(source) || jobs is not { Done: 0, Dead: 0, Cancelled: 0, Running: 0, Retrying: 0 })
+            if (jobs is not { Done: 0, Dead: 0, Cancelled: 0, Running: 0, Retrying: 0 })
             {
-                context.Warn($"queue {queue} has its own policy or jobs on the target, so its offsets are not copied");
-                return false;
+                context.Warn($"queue {queue} has run jobs on the target, so its offsets and its policy are not copied");
+                return !hasMoved;
+            }
+
+            if (hasOtherPolicy)
+            {
+                context.Warn($"queue {queue} had another policy on the target, which is replaced; change it there after the cutover");
             }
 
             await calls.RunAsync(DeleteAsync, token).ConfigureAwait(false);
@@ -50,14 +51,23 @@ internal sealed class StartLimitMirror(MirrorContext context, PatientCalls calls
         }
 
         // The target has no workers before the cutover, so the deadline would end the copied jobs.
-        if (CopyOf(source).StartWithinMs is not null)
+        bool hasDeadline = CopyOf(source).StartWithinMs is not null;
+        if (hasDeadline || target is { Paused: true })
         {
             await calls.RunAsync(() => client.PauseGroupAsync(queue, token), token).ConfigureAwait(false);
+        }
+
+        if (hasDeadline)
+        {
             context.Warn($"queue {queue} has a deadline to start, so it is paused on the target; resume it there when you move its workers");
         }
 
-        await calls.RunAsync(() => client.DeclareQueueAsync(queue, CopyOf(source), runExisting: false, replace: false, token), token)
-            .ConfigureAwait(false);
+        if (HasLimits(source))
+        {
+            await calls.RunAsync(() => client.DeclareQueueAsync(queue, CopyOf(source), runExisting: false, replace: false, token), token)
+                .ConfigureAwait(false);
+        }
+
         return true;
 
         async Task<bool> DeleteAsync()
@@ -66,6 +76,8 @@ internal sealed class StartLimitMirror(MirrorContext context, PatientCalls calls
             return true;
         }
     }
+
+    private static bool HasLimits(GroupDescription? queue) => LimitsOf(queue) is not (null, null);
 
     private static (string?, long?) LimitsOf(GroupDescription? queue) => (queue?.Jobs?.Policy?.RateLimit, queue?.Jobs?.Policy?.StartWithinMs);
 

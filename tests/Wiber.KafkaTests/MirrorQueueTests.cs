@@ -26,7 +26,7 @@ public sealed class MirrorQueueTests(MirrorClusters clusters)
 
         ClusterMirror mirror = await CopyAsync(clusters.SideA(), clusters.SideB(), queue);
         await mirror.CopyGroupsAsync();
-        CutoverReport report = await CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [queue]);
+        CutoverReport report = await CheckAsync(queue);
 
         Assert.Equal(reason is null, report.Ready);
         if (reason is not null)
@@ -44,9 +44,7 @@ public sealed class MirrorQueueTests(MirrorClusters clusters)
         string queue = await clusters.CreateTopicAsync("first", "second");
         await A.CreateQueueAsync(queue, new QueuePolicy { RateLimit = "30/m", StartWithinMs = 3_600_000, Attempts = 3 }, runExisting: true);
         ClusterMirror mirror = await CopyAsync(clusters.SideA(), clusters.SideB(), queue);
-        Assert.Contains(
-            (await CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [queue])).Reasons,
-            reason => reason.Contains("rate limit", StringComparison.Ordinal));
+        Assert.Contains((await CheckAsync(queue)).Reasons, reason => reason.Contains("rate limit", StringComparison.Ordinal));
 
         Assert.Contains(queue, await mirror.CopyGroupsAsync());
         await A.CancelJobsAsync(queue, [new JobRange { Topic = queue, Partition = 0, Offset = 0 }]);
@@ -54,8 +52,36 @@ public sealed class MirrorQueueTests(MirrorClusters clusters)
 
         Assert.True(await clusters.B.GetGroupAsync(queue) is
             { Paused: true, Jobs: { Waiting: 1, Policy: { RateLimit: "30/m", StartWithinMs: 3_600_000, Attempts: 3 } } });
-        Assert.True((await CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [queue])).Ready);
+        CutoverReport report = await CheckAsync(queue);
+        Assert.True(report.Ready);
+        Assert.Contains(report.Warnings, warning => warning.Contains("paused on the target", StringComparison.Ordinal));
     }
+
+    [Theory]
+    [InlineData("30/m")]
+    [InlineData("0")]
+    public async Task A_changed_policy_stops_neither_the_offsets_nor_a_pause_on_the_target(string limit)
+    {
+        string queue = await clusters.CreateTopicAsync("first", "second");
+        await A.CreateQueueAsync(queue, new QueuePolicy { RateLimit = "30/m" }, runExisting: true);
+        ClusterMirror mirror = await CopyAsync(clusters.SideA(), clusters.SideB(), queue);
+        await mirror.CopyGroupsAsync();
+        await clusters.B.PauseGroupAsync(queue);
+        await A.AlterQueueAsync(queue, new QueuePolicy { Attempts = 3 });
+        await mirror.CopyGroupsAsync();
+        Assert.True(await clusters.B.GetGroupAsync(queue) is { Paused: true, Jobs.Policy.Attempts: 3 });
+
+        await A.AlterQueueAsync(queue, new QueuePolicy { Attempts = 4, RateLimit = limit });
+        await A.CancelJobsAsync(queue, [new JobRange { Topic = queue, Partition = 0, Offset = 0 }]);
+        Assert.Contains((await CheckAsync(queue)).Reasons, reason => reason.Contains("would run again", StringComparison.Ordinal));
+        Assert.Contains(queue, await mirror.CopyGroupsAsync());
+
+        GroupDescription copy = await clusters.B.GetGroupAsync(queue);
+        Assert.Equal((true, 1, limit), (copy.Paused, copy.Partitions[0].Offset, copy.Jobs?.Policy?.RateLimit ?? "0"));
+        Assert.Empty((await CheckAsync(queue)).Reasons);
+    }
+
+    private Task<CutoverReport> CheckAsync(string queue) => CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [queue]);
 
     private async Task SetSecondJobAsync(string queue, string state)
     {

@@ -33,8 +33,8 @@ public sealed record LeaseResponse
     public bool Paused { get; init; }
 
     /// <summary>
-    /// Gets a value indicating whether the queue limits its running jobs. Every leased job counts against the limit, so
-    /// lease only for free slots.
+    /// Gets a value indicating whether the queue limits its running jobs or its rate. Every leased job counts against the
+    /// limit, so lease only for free slots.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Limited { get; init; }

@@ -94,7 +94,7 @@ public sealed record QueuePolicy
 
     /// <summary>
     /// Gets how many milliseconds a job that can run may wait for a worker before it is dead, from a second to 366 days, or 0 for no
-    /// deadline, which is the default. A pause, an outage of the cluster and a wait for the rate limit do not count.
+    /// deadline, which is the default. A pause, an outage of the cluster and a wait for the queue's limits do not count.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? StartWithinMs { get; init; }

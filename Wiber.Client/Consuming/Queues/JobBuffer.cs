@@ -58,7 +58,7 @@ internal sealed class JobBuffer(int slots, TimeProvider time)
         }
     }
 
-    /// <summary>Whether the queue limits its running jobs or is at its rate limit. A prefetched job would take another's turn.</summary>
+    /// <summary>Whether the queue limits its running jobs or its rate. A prefetched job would take another's turn.</summary>
     public bool IsLimited { get; set; }
 
     private int Prefetch => IsLimited ? 0 : _prefetch.Count;

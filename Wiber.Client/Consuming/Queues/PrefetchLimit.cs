@@ -12,7 +12,7 @@ internal sealed class PrefetchLimit(int slots)
     public const int JobsMax = 2_000;
 
     /// <summary>A distant worker also has leases whose messages it is still reading.</summary>
-    private const int DistantJobsMax = 2 * JobsMax;
+    public const int DistantJobsMax = 2 * JobsMax;
 
     private const double HorizonMsMin = 50;
     private const double HorizonMsMax = 500;

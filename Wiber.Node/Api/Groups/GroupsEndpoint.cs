@@ -280,7 +280,7 @@ internal sealed class GroupsEndpoint(
         found = GroupDocuments.VisibleTo(Caller.Of(context.Request), found);
         var document = delayed.AddToCounts(GroupDocuments.Of(found, DeclaredQueues.Describe(broker, group)?.Policy));
         return context.Response.WriteAsJsonAsync(
-            DeclaredQueues.FindRateLimitEnd(found.Jobs, clocks) is { } end
+            DeclaredQueues.FindRateLimitEnd(broker, group, found.Jobs, clocks) is { } end
                 ? document with { Jobs = document.Jobs! with { RateLimitedUntil = end } }
                 : document,
             WiberJsonContext.Default.GroupDescription,

@@ -37,9 +37,9 @@ internal static class DeclaredQueues
             },
         };
 
-    /// <inheritdoc cref="QueueCounts.FindRateLimitEnd"/>
-    public static DateTimeOffset? FindRateLimitEnd(QueueCounts? jobs, ClockSynchronizer clocks) =>
-        jobs?.FindRateLimitEnd(clocks.Timestamp) is { } end ? clocks.ToCalendar(end).Date : null;
+    /// <inheritdoc cref="JobQueries.FindRateLimitEnd"/>
+    public static DateTimeOffset? FindRateLimitEnd(MessageBroker broker, string queue, QueueCounts? jobs, ClockSynchronizer clocks) =>
+        broker.Jobs.FindRateLimitEnd(queue, jobs, clocks.Timestamp) is { } end ? clocks.ToCalendar(end).Date : null;
 
     /// <summary>A worker that may not store output keeps none, because it could never acknowledge a job otherwise.</summary>
     public static QueuePolicy? FindWorkerPolicy(MessageBroker broker, Caller worker, string name) =>

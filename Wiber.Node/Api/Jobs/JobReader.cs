@@ -34,7 +34,7 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
     private readonly Dictionary<JobId, JobMessage?> _messages = [];
     private readonly AttemptReader _attempts = new(broker, caller, queue);
     private readonly Lazy<DateTimeOffset?> _rateLimitEnd = new(() => broker.Jobs.FindPolicy(queue) is { Rate.IsLimit: true }
-        ? DeclaredQueues.FindRateLimitEnd(broker.Groups.DescribeGroup(queue)?.Jobs, clocks)
+        ? DeclaredQueues.FindRateLimitEnd(broker, queue, broker.Groups.DescribeGroup(queue)?.Jobs, clocks)
         : null);
 
     private long _readBytes;

@@ -44,7 +44,10 @@ internal sealed class QueuesEndpoint(
             int? limit = wanted.MaxRunning ?? (replaces ? 0 : null);
             if (broker.Jobs.FindPolicy(queue) is { } known)
             {
-                StoredPolicy basis = replaces ? StoredPolicy.CreateDefault(known.Topic) : known;
+                // A replacement resets only the values that every client knows. An older one cannot repeat the others.
+                StoredPolicy basis = replaces
+                    ? StoredPolicy.CreateDefault(known.Topic) with { Rate = known.Rate, StartWithinMs = known.StartWithinMs }
+                    : known;
                 bool differs = DeclaredQueues.Merge(basis, wanted) != known
                     || (wanted.RetentionMs is { } ms && ms != broker.FindConfig(known.Topic)?.RetentionMs)
                     || (limit is not null && limit != broker.Jobs.FindMaxRunning(queue));

@@ -11,20 +11,34 @@ internal static class CronDialects
 {
     private const string Weekdays = "weekday 1 is Monday here, but Sunday in Quartz and AWS; use names such as MON";
 
-    /// <summary>The fields from the day back to the second. No step divides every month, so its count is 1.</summary>
-    private static readonly (char Unit, int Count, string Cycle)[] Steps =
-        [('d', 1, "month"), ('h', 24, "day"), ('m', 60, "hour"), ('s', 60, "minute")];
+    /// <summary>The fields from the month back to the second. No step divides every month, so the count of days is 1.</summary>
+    private static readonly (int Count, string[] Last, string Cycle, Func<int, string> Interval)[] Steps =
+    [
+        (12, ["12", "DEC"], "year", step => $"{step * 365L / 12}d"),
+        (1, ["31"], "month", step => $"{step}d"),
+        (24, ["23"], "day", step => $"{step}h"),
+        (60, ["59"], "hour", step => $"{step}m"),
+        (60, ["59"], "minute", step => $"{step}s"),
+    ];
 
     /// <summary>Returns the warning for an expression whose fields are separated by single spaces, or null.</summary>
     public static string? FindWarning(string cron) => ScheduleDefinition.IsInterval(cron) ? null : FindDialect(cron) ?? FindUnevenStep(cron);
 
     /// <summary>A step starts again with each larger unit, so the last gap is shorter unless the step divides that unit.</summary>
     private static string? FindUnevenStep(string cron) => (
-        from each in cron.Split(' ').Reverse().Skip(2).Zip(Steps)
-        let step = each.First.Split('/') is ["*" or "0", var text] && int.TryParse(text, CultureInfo.InvariantCulture, out int n) ? n : 1
+        from each in cron.Split(' ').Reverse().Skip(1).Zip(Steps)
+        let step = FindOpenStep(each.First, each.Second.Last)
         where step > 1 && each.Second.Count % step != 0
         select $"{each.First} in \"{cron}\" starts again every {each.Second.Cycle}, so its runs are not evenly spaced; "
-            + $"for an interval, use \"@every {step}{each.Second.Unit}\"").FirstOrDefault();
+            + $"for an interval, use \"@every {each.Second.Interval(step)}\"").FirstOrDefault();
+
+    /// <summary>The step of a field that runs to its last value, or 1. A list or a shorter range is not meant as an interval.</summary>
+    private static int FindOpenStep(string field, string[] last) =>
+        field.Split('/') is [var range, var text] && !range.Contains(',', StringComparison.Ordinal)
+        && (range.Split('-') is not [_, var end] || last.Contains(end, StringComparer.OrdinalIgnoreCase))
+        && int.TryParse(text, CultureInfo.InvariantCulture, out int step)
+            ? step
+            : 1;
 
     private static string? FindDialect(string cron) => cron.Split(' ') switch
     {

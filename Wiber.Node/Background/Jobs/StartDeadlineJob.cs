@@ -90,7 +90,12 @@ internal sealed class StartDeadlineJob(
             yield break;
         }
 
-        long[] ends = [.. topic.Partitions.Select(each => broker.FindOffsetAfter(topic.Name, each.Partition, cutoff))];
+        long[] ends =
+        [
+            .. topic.Partitions.Select(each => Math.Min(
+                broker.FindOffsetAfter(topic.Name, each.Partition, cutoff.Index),
+                cutoff.StableOffsets.GetValueOrDefault(each.Partition, long.MaxValue))),
+        ];
         for (int left = StepsPerQueueMax; left > 0; left--)
         {
             IEnumerable<ProposalBatch>? step = broker.Jobs.ListOverdue(queue.Name, ends) is [_, ..] overdue ? Bury(queue, overdue)
@@ -163,7 +168,7 @@ internal sealed class StartDeadlineJob(
         public bool Advance(long nowMs, WaitingQueue queue)
         {
             (long? passedMs, SeenMs) = (nowMs - SeenMs, nowMs);
-            CountedMs += passedMs <= GapMsMax && !queue.IsAtRateLimit ? passedMs.Value : 0;
+            CountedMs += passedMs <= GapMsMax && !queue.IsAtLimit ? passedMs.Value : 0;
             return passedMs is null || CountedMs >= Math.Max(queue.TickMs, RoundMs / 2);
         }
     }

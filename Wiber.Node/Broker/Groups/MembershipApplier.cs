@@ -49,6 +49,7 @@ internal sealed class MembershipApplier(GroupStep step)
 
         GroupEdit edit = Open(group, isQueue: true);
         new OffsetApplier(step).StartQueue(edit, topics, command.Start != QueueStart.Earliest, finishesEarlier: command.Start == QueueStart.Latest);
+        JobEngine.OnDeclaring(step, edit, command.Policy);
         edit.SetPolicy(command.Policy);
         return GroupStep.Done(edit, GroupStatus.Steered);
     }

@@ -22,6 +22,9 @@ internal sealed class TopicPartitions(TopicTable topics, IPartitionContext? stat
     public LogIndex? FindCreation(TopicPartition partition) =>
         topics.Find(partition.Topic)?.FindPartition(partition.Partition)?.CreatedAt;
 
+    public bool HasOpenTransaction(TopicPartition partition) =>
+        topics.Find(partition.Topic)?.FindPartition(partition.Partition)?.HasOpenTransaction == true;
+
     public long CountAborted(TopicPartition partition, long from, long to) =>
         topics.Find(partition.Topic)?.FindPartition(partition.Partition)?.CountAborted(from, to) ?? 0;
 

@@ -35,6 +35,16 @@ internal sealed class JobEngine(IGroupState groups)
     public static void OnMemberLeft(GroupStep step, GroupEdit edit, string member, bool hasCrashed) =>
         QueueApplier.ReleaseAll(LegacyJobs.OpenLedger(step, edit), member, hasCrashed);
 
+    /// <summary>Restarts the wait clock if a policy turns the deadline on, because the ticks of an earlier deadline are still stored.</summary>
+    public static void OnDeclaring(GroupStep step, GroupEdit edit, StoredPolicy policy)
+    {
+        if (policy.StartWithinMs > 0 && edit.Group.Queue is { Policy.StartWithinMs: 0 } queue
+            && step.Topics.FindTopic(policy.Topic) is { Topic: var topic } && queue.FindRows(topic) is not null)
+        {
+            new WaitClock(edit.OpenRows(topic), policy.StartWithinMs).Restart();
+        }
+    }
+
     /// <inheritdoc cref="JobLedger.Expire"/>
     public static void OnTrimming(GroupStep step, GroupEdit edit, TopicPartition partition, long firstOffset)
     {

@@ -3,7 +3,6 @@ using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Clock;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Jobs;
 
@@ -18,18 +17,18 @@ internal sealed partial class JobQueries
             group.Name,
             group.Queue!.Policy!.Topic,
             TickMs: group.Queue.Policy.StartWithinMs / WaitClock.TicksPerDeadline,
-            IsAtRateLimit: StartPace.Of(group.Queue).IsReached(now)))
+            IsAtLimit: group.Queue.FreeSlots == 0 || StartPace.Of(group.Queue).IsReached(now)))
         .ToArray());
 
-    /// <summary>The entry up to which messages are older than a queue's deadline, or null.</summary>
-    public LogIndex? FindDeadlineCutoff(string queue) => Read(() => FindCutoff(Table.Find(queue))?.Index);
+    /// <summary>The tick up to which messages are older than a queue's deadline, or null.</summary>
+    public WaitTick? FindDeadlineCutoff(string queue) => Read(() => FindCutoff(Table.Find(queue))?.Tick);
 
     /// <summary>The jobs that have missed the deadline, as many as one entry takes.</summary>
     /// <param name="queue">The queue.</param>
     /// <param name="ends">For each partition, the offset after the messages up to <see cref="FindDeadlineCutoff"/>.</param>
     public JobId[] ListOverdue(string queue, long[] ends) => Read(() =>
     {
-        if (Table.Find(queue) is not { IsPaused: false } group || FindCutoff(group) is not var (rows, cutoffUs, _))
+        if (Table.Find(queue) is not { IsPaused: false } group || FindCutoff(group) is not (var rows, { TimeUs: var cutoffUs }))
         {
             return [];
         }
@@ -62,10 +61,10 @@ internal sealed partial class JobQueries
             each.Value.NextToScan + group.Queue.CountAhead(each.Key) < Topics.FindBounds(each.Key)?.EndOffset
             || group.Queue.FindRows(each.Key.Topic)?.Count(JobList.Waiting, each.Key.Partition) > 0);
 
-    private (JobRows Rows, long TimeUs, LogIndex Index)? FindCutoff(ConsumerGroup? group) =>
+    private (JobRows Rows, WaitTick Tick)? FindCutoff(ConsumerGroup? group) =>
         group?.Queue?.Policy is { StartWithinMs: > 0 } policy && Topics.FindTopic(policy.Topic) is { Topic: var topic }
-        && group.Queue.FindRows(topic) is { } rows && new WaitClock(rows, policy.StartWithinMs).Cutoff is var (timeUs, index)
-            ? (rows, timeUs, index)
+        && group.Queue.FindRows(topic) is { } rows && new WaitClock(rows, policy.StartWithinMs).Cutoff is { } tick
+            ? (rows, tick)
             : null;
 }
 
@@ -73,5 +72,8 @@ internal sealed partial class JobQueries
 /// <param name="Name">The queue.</param>
 /// <param name="Topic">Its topic.</param>
 /// <param name="TickMs">The time to report in one tick.</param>
-/// <param name="IsAtRateLimit">Whether its jobs may not start now, so that the time does not count.</param>
-internal sealed record WaitingQueue(string Name, string Topic, long TickMs, bool IsAtRateLimit);
+/// <param name="IsAtLimit">
+/// Whether its policy lets no job start now, so that the time does not count. A lost worker's jobs fill the running limit only until
+/// its session expires.
+/// </param>
+internal sealed record WaitingQueue(string Name, string Topic, long TickMs, bool IsAtLimit);

@@ -51,6 +51,19 @@ internal sealed partial class JobQueries(IGroupState groups)
         }
     }
 
+    /// <summary>When the last job that can run will start, if those jobs wait for the rate limit; otherwise null.</summary>
+    public Timestamp? FindRateLimitEnd(string name, QueueCounts? counts, Timestamp now)
+    {
+        if (counts?.Pace.IsReached(now) != true)
+        {
+            return null;
+        }
+
+        long held = counts.Waiting - counts.Postponed
+            + Read(() => Table.Find(name) is { Queue: { } queue } group ? new QueueReader(Table, Topics, group, queue).CountDue(now) : 0);
+        return held > 0 ? new Timestamp(counts.Pace.FindLastSlot(held, now)) : null;
+    }
+
     /// <summary>Null unless the group is a declared queue.</summary>
     public StoredPolicy? FindPolicy(string group) => Read(() => Table.Find(group)?.Queue?.Policy);
 

@@ -1,3 +1,4 @@
+using Wiber.Client.Consuming.Queues;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs.Rows;
@@ -10,6 +11,9 @@ namespace Wiber.Node.Broker.Jobs;
 /// <summary>Describes a queue to users and to its leader. The table must not change meanwhile.</summary>
 internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, ConsumerGroup group, JobQueue queue)
 {
+    /// <summary>Bounds the rows that one description reads. If that many are due, all count as due.</summary>
+    private const int DueRowsMax = 1_000;
+
     /// <summary>The number of unfinished jobs that are running or whose messages are retained, other than the delayed ones.</summary>
     public long CountUnfinished(TopicPartition partition, long firstOffset, long endOffset)
     {
@@ -41,6 +45,20 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
         };
     }
 
+    /// <summary>The number of retrying and postponed jobs whose time has come.</summary>
+    public long CountDue(Timestamp now) => group.Offsets.Keys.Select(partition => partition.Topic).Distinct().Sum(topic =>
+    {
+        long loaded = queue.FindAvailable(topic)?.Retrying.TakeWhile(job => job.State.Time <= now).Count() ?? 0;
+        if (queue.FindRows(topic) is not { } rows)
+        {
+            return loaded;
+        }
+
+        int due = rows.List(JobList.ByDueTime, through: now.Us).Take(DueRowsMax).Count();
+        long later = due < DueRowsMax ? rows.Count(JobList.ByDueTime) - due : 0;
+        return loaded + Math.Max(0, rows.Count(JobList.Retrying) + rows.Count(JobList.Postponed) - later);
+    });
+
     /// <summary>Predicts what a command would lease, without its results and its scan.</summary>
     public QueueOutlook Foresee(ExchangeJobs command, Timestamp now)
     {
@@ -51,8 +69,8 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
         var outlook = new QueueOutlook(found)
         {
             IsPaused = group.IsPaused,
-            IsLimited = queue.MaxRunning > 0 || free <= command.Max,
-            HasUnreceived = member.FindUnreceived(command.After).Count > 0,
+            IsLimited = queue.MaxRunning > 0 || !pace.Absorbs((long)group.Members.Count * PrefetchLimit.DistantJobsMax),
+            HasUnreceived = free > 0 && member.FindUnreceived(command.After).Count > 0,
         };
         if (group.IsPaused || outlook.HasUnreceived)
         {
@@ -126,10 +144,6 @@ internal sealed record QueueCounts(long Waiting, int Running, long Retrying, lon
 
     /// <summary>The rate limit, unless the queue is paused.</summary>
     public StartPace Pace { get; init; }
-
-    /// <summary>When the last waiting job can start, if it waits for the rate limit; otherwise null.</summary>
-    public Timestamp? FindRateLimitEnd(Timestamp now) =>
-        Waiting > Postponed && Pace.IsReached(now) ? new Timestamp(Pace.FindLastSlot(Waiting - Postponed, now)) : null;
 }
 
 /// <summary>What the leader needs to decide whether a member's request is worth a log entry.</summary>
@@ -137,10 +151,10 @@ internal sealed record QueueOutlook(GroupMember Member)
 {
     public bool IsPaused { get; init; }
 
-    /// <summary>Whether the member must not prefetch. A rate limit that the request does not reach leaves the worker its speed.</summary>
+    /// <summary>Whether the member must not prefetch, because a job counts against the limits when it is leased, not when it starts.</summary>
     public bool IsLimited { get; init; }
 
-    /// <summary>Whether the member holds a lease that it has not received.</summary>
+    /// <summary>Whether the member holds a lease that it has not received, and the rate limit allows it to start.</summary>
     public bool HasUnreceived { get; init; }
 
     /// <summary>The number of jobs that the member could lease now. All retries that are due count as one.</summary>

@@ -15,9 +15,9 @@ internal readonly record struct StartPace(JobRate Rate, long LastUs)
 {
     /// <summary>
     /// A slot can be taken this late, so that round trips do not lower the rate. The manual promises a tenth of a second, which
-    /// leaves the rest for the delivery to the workers.
+    /// leaves as much again for the delivery to the workers.
     /// </summary>
-    private const long CatchUpUs = 80_000;
+    private const long CatchUpUs = 50_000;
 
     /// <summary>When the next job can start.</summary>
     public Timestamp Next => new(LastUs + SpanOf(1));
@@ -37,6 +37,9 @@ internal readonly record struct StartPace(JobRate Rate, long LastUs)
 
     /// <summary>Whether the workers take the slots as they come, so that the waiting jobs wait for the limit.</summary>
     public bool IsReached(Timestamp now) => Rate.IsLimit && now.Us < Next.Us + CatchUpUs;
+
+    /// <summary>Whether jobs that were leased earlier could all start at once without breaking the limit.</summary>
+    public bool Absorbs(long count) => !Rate.IsLimit || SpanOf(count) <= CatchUpUs;
 
     /// <summary>Only whole slots are caught up, so that a low limit such as 5/s is never exceeded in any second.</summary>
     private long FindSlot(Timestamp now) => Math.Max(Next.Us, now.Us - SpanOf(CatchUpUs * Rate.Count / PeriodUs));

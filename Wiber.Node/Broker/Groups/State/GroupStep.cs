@@ -141,6 +141,9 @@ internal interface ITopicPartitions
     /// <summary>The entry that made a partition, or nothing if there is no such partition.</summary>
     public LogIndex? FindCreation(TopicPartition partition);
 
+    /// <summary>Whether <see cref="FindBounds"/> ends at an open transaction. For the applying thread.</summary>
+    public bool HasOpenTransaction(TopicPartition partition) => false;
+
     /// <summary>The number of aborted offsets from one up to, but not including, another.</summary>
     public long CountAborted(TopicPartition partition, long from, long to) => 0;
 

@@ -73,6 +73,9 @@ internal enum JobMark
     /// <summary>For each tick, the index of its entry.</summary>
     TickIndex = 107,
 
+    /// <summary>For each tick and each partition that had an open transaction then, one more than its stable offset.</summary>
+    TickStableOffset = 108,
+
     /// <summary>The latest hour since 1970 in which a job was done or died. The counts of earlier hours are entries under this number.</summary>
     Hour = 110,
 

@@ -1,3 +1,4 @@
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Jobs.Rows;
@@ -12,16 +13,25 @@ internal readonly struct WaitClock(JobRows rows, long deadlineMs)
     /// <summary>A failover loses the time since the last tick, and a job's time starts at the next one.</summary>
     public const int TicksPerDeadline = 100;
 
-    /// <summary>The latest tick that is at least a deadline ago, or null.</summary>
-    public (long TimeUs, LogIndex Index)? Cutoff => ListPassed() is [.., var tick]
-        ? (rows[JobMark.TickTime, tick], new LogIndex((ulong)rows[JobMark.TickIndex, tick]))
-        : null;
+    /// <summary>The scope of a stable offset is the tick's total followed by the partition.</summary>
+    private const int PartitionBits = 20;
 
-    public void Tick(long waitedMs, long timestampUs, LogIndex at)
+    /// <summary>The latest tick that is at least a deadline ago, or null.</summary>
+    public WaitTick? Cutoff => ListPassed() is [.., var tick] ? Read(tick) : null;
+
+    public void Tick(long waitedMs, WaitTick tick)
     {
         long total = rows.ListScopes(JobMark.TickTime).LastOrDefault() + waitedMs;
-        (rows[JobMark.TickTime, total], rows[JobMark.TickIndex, total]) = (timestampUs, (long)at.Value);
-        Remove(ListPassed().SkipLast(1));
+
+        // A tick without time replaces the last one.
+        RemoveStableOffsets(each => each == total);
+        (rows[JobMark.TickTime, total], rows[JobMark.TickIndex, total]) = (tick.TimeUs, (long)tick.Index.Value);
+        foreach ((int partition, long offset) in tick.StableOffsets.OrderBy(each => each.Key))
+        {
+            rows[JobMark.TickStableOffset, (total << PartitionBits) + partition] = offset + 1;
+        }
+
+        Remove([.. ListPassed().SkipLast(1)]);
     }
 
     /// <summary>Gives every job its whole deadline again.</summary>
@@ -34,8 +44,28 @@ internal readonly struct WaitClock(JobRows rows, long deadlineMs)
         return Array.FindAll(ticks, tick => tick <= through);
     }
 
-    private void Remove(IEnumerable<long> ticks)
+    private WaitTick Read(long tick)
     {
+        var stable = new Dictionary<int, long>();
+        foreach (long scope in rows.ListScopes(JobMark.TickStableOffset).Where(scope => scope >> PartitionBits == tick))
+        {
+            stable[(int)(scope - (tick << PartitionBits))] = rows[JobMark.TickStableOffset, scope] - 1;
+        }
+
+        return new WaitTick(rows[JobMark.TickTime, tick], new LogIndex((ulong)rows[JobMark.TickIndex, tick]), stable);
+    }
+
+    private void RemoveStableOffsets(Func<long, bool> isOfTick)
+    {
+        foreach (long scope in rows.ListScopes(JobMark.TickStableOffset).Where(scope => isOfTick(scope >> PartitionBits)).ToArray())
+        {
+            rows[JobMark.TickStableOffset, scope] = 0;
+        }
+    }
+
+    private void Remove(long[] ticks)
+    {
+        RemoveStableOffsets(tick => ticks.Contains(tick));
         foreach (long tick in ticks)
         {
             (rows[JobMark.TickTime, tick], rows[JobMark.TickIndex, tick]) = (0, 0);

@@ -15,7 +15,7 @@ internal sealed partial class JobTransitions
 
     public void Enforce(EnforceDeadline command)
     {
-        if (DeadlineMs == 0 || Step.Topics.FindTopic(Queue.Policy!.Topic) is not { Topic: var topic })
+        if (DeadlineMs == 0 || Step.Topics.FindTopic(Queue.Policy!.Topic) is not { Topic: var topic, PartitionCount: var partitions })
         {
             return;
         }
@@ -23,7 +23,10 @@ internal sealed partial class JobTransitions
         var clock = new WaitClock(Edit.OpenRows(topic), DeadlineMs);
         if (command.WaitedMs is { } waitedMs && !Edit.Group.IsPaused)
         {
-            clock.Tick(waitedMs, Step.TimestampUs, Step.At);
+            Dictionary<int, long> stable = Enumerable.Range(0, partitions).Select(number => new TopicPartition(topic, number))
+                .Where(Step.Topics.HasOpenTransaction)
+                .ToDictionary(each => each.Partition, each => Step.Topics.FindBounds(each)!.Value.EndOffset);
+            clock.Tick(waitedMs, new WaitTick(Step.TimestampUs, Step.At, stable));
         }
 
         if (command.Scan is { } scan)

@@ -191,11 +191,16 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
         var member = new QueueMember(step.Table, _queue, found, step.Topics, _now);
         var pace = StartPace.Of(_queue);
         List<Job> jobs = member.FindUnreceived(command.After);
-        int free = edit.Group.IsPaused ? 0 : pace.CountFree(_now);
-        if (jobs.Count > 0 || free == 0)
+        int free = pace.CountFree(_now);
+        if (free == 0)
         {
-            // Jobs whose lease was lost start only now, so the next ones keep their distance from this time.
-            NoteStarts(pace with { LastUs = 0 }, jobs);
+            return [];
+        }
+
+        if (jobs.Count > 0 || edit.Group.IsPaused)
+        {
+            // Jobs whose lease was lost start only now. The lease stays whole, because the member may have received it after all.
+            NoteStarts(pace, jobs);
             return jobs;
         }
 
@@ -227,8 +232,8 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
     {
         if (pace.Rate.IsLimit && jobs is [var first, ..])
         {
-            JobRows rows = edit.OpenRows(first.Id.Partition.Topic);
-            rows[JobMark.LastStart, 0] = Math.Max(rows[JobMark.LastStart, 0], pace.FindLastSlot(jobs.Count, _now));
+            // A repeated lease can be older than the limit. Its slots in the future would stall the queue, even under a higher limit.
+            edit.OpenRows(first.Id.Partition.Topic)[JobMark.LastStart, 0] = Math.Min(_now.Us, pace.FindLastSlot(jobs.Count, _now));
         }
     }
 

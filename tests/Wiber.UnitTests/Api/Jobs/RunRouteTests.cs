@@ -14,6 +14,7 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
 
     public void Dispose() => _admin.Dispose();
 
+    /// <summary>jobrunr/jobrunr #871: a follow-up started before the grandchildren.</summary>
     [Fact]
     public async Task A_summary_waits_for_grandchildren_and_not_behind_a_dead_job()
     {

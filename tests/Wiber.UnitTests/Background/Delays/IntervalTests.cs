@@ -68,6 +68,10 @@ public sealed class IntervalTests
     [InlineData("0 */5 * * *", "@every 5h")]
     [InlineData("0 0 */2 * *", "@every 2d")]
     [InlineData("*/7 * * * * *", "@every 7s")]
+    [InlineData("0-59/45 * * * *", "@every 45m")]
+    [InlineData("5/45 * * * *", "@every 45m")]
+    [InlineData("0 0 1 */5 *", "@every 152d")]
+    [InlineData("5/15 9-17/5 * */3 *", null)]
     [InlineData("*/15 */6 */1 * *", null)]
     [InlineData("@every 2w from 2027-01-04 09:00", null)]
     public void An_uneven_step_names_the_interval(string cron, string? interval) =>

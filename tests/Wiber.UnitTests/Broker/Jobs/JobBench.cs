@@ -69,6 +69,13 @@ internal sealed class JobBench : IDisposable
         return string.Join(' ', _jobs.Where(job => leased.Contains(job.Value)).Select(job => job.Key));
     }
 
+    /// <summary>Sends a request for jobs whose response is lost, and returns the number of jobs in it.</summary>
+    public int LoseLease() => Node.Apply(Poll with { Max = 100 }).Group!.Queue!.Jobs.Count;
+
+    public QueueOutlook Foresee() => Node.Broker.Jobs.Foresee(Poll with { Max = 1 }, new(Node.WallUs), out _)!;
+
+    public void ExpireSession() => Node.Apply(new LeaveGroup(ModelWorld.Queue, Worker, LogIndex.Zero, LeaveReason.Expired));
+
     public void Scan(int count) => Send(Poll with
     {
         Scan = Node.Broker.ScanJobs(ModelWorld.Queue, Node.Broker.Jobs.Foresee(Poll, default, out _)!.Backlogs[0], count),

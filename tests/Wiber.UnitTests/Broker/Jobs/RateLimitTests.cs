@@ -2,7 +2,6 @@ using Wiber.Client.Api.Groups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Raft;
 using Wiber.UnitTests.Broker.Jobs.Model;
 
 namespace Wiber.UnitTests.Broker.Jobs;
@@ -10,6 +9,8 @@ namespace Wiber.UnitTests.Broker.Jobs;
 public sealed class RateLimitTests : IDisposable
 {
     private readonly JobBench _bench = new();
+
+    private long? RateLimitEndUs => _bench.Node.Broker.Jobs.FindRateLimitEnd(ModelWorld.Queue, _bench.Counts, new(_bench.Node.WallUs))?.Us;
 
     public void Dispose() => _bench.Dispose();
 
@@ -77,22 +78,66 @@ public sealed class RateLimitTests : IDisposable
 
         _bench.Alter(policy => policy with { Rate = new JobRate(1, 1_000) });
 
-        Assert.Equal(startUs + 3_000_000, _bench.Counts.FindRateLimitEnd(new(_bench.Node.WallUs))?.Us);
+        Assert.Equal(startUs + 3_000_000, RateLimitEndUs);
         _bench.Wait(2_000);
-        Assert.Null(_bench.Counts.FindRateLimitEnd(new(_bench.Node.WallUs)));
+        Assert.Null(RateLimitEndUs);
         Assert.Equal("1", _bench.LeaseAll());
+    }
+
+    [Fact]
+    public void A_retry_waits_for_the_limit_once_it_is_due()
+    {
+        _bench.Alter(policy => policy with { Backoff = new(10_000, 10_000) });
+        Start(new JobRate(1, 60_000), count: 1);
+        _bench.LeaseAll();
+        long startUs = _bench.Find("0").State!.Value.TimeUs;
+        _bench.Fail("0");
+        Assert.Null(RateLimitEndUs);
+
+        _bench.Wait(20_000);
+
+        Assert.Equal(startUs + 60_000_000, RateLimitEndUs);
+    }
+
+    [Fact]
+    public void A_lost_lease_is_repeated_only_in_a_free_slot()
+    {
+        Start(new JobRate(1, 60_000), count: 2);
+        _bench.Scan(2);
+        Assert.Equal(1, _bench.LoseLease());
+
+        Assert.True(_bench.Foresee() is { HasUnreceived: false, AvailableCount: 0, NextDue: not null });
+        Assert.Equal(0, _bench.LoseLease());
+
+        _bench.Wait(60_000);
+        Assert.True(_bench.Foresee().HasUnreceived);
+        Assert.Equal(1, _bench.LoseLease());
+        Assert.Equal(0, _bench.LoseLease());
+    }
+
+    [Fact]
+    public void A_lost_lease_from_before_the_limit_does_not_stall_the_queue()
+    {
+        Start(default, count: 101);
+        _bench.Scan(101);
+        Assert.Equal(100, _bench.LoseLease());
+        _bench.Alter(policy => policy with { Rate = new JobRate(1, 60_000) });
+
+        Assert.Equal(100, _bench.LoseLease());
+
+        Assert.InRange(RateLimitEndUs!.Value - _bench.Node.WallUs, 59_000_000, 60_000_000);
     }
 
     /// <summary>riverqueue/river #1145: a global limit halved the throughput below it.</summary>
     [Theory]
     [InlineData(100_000, false)]
+    [InlineData(1_000, true)]
     [InlineData(100, true)]
-    public void A_worker_stops_prefetching_only_at_the_limit(int limit, bool isLimited)
+    public void A_worker_prefetches_only_if_that_cannot_exceed_the_limit(int limit, bool isLimited)
     {
         Start(new JobRate(limit, 1_000), count: 1);
-        var request = new ExchangeJobs(ModelWorld.Queue, "w", LogIndex.Zero, LogIndex.Zero) { Max = 1_000 };
 
-        Assert.Equal(isLimited, _bench.Node.Broker.Jobs.Foresee(request, new(_bench.Node.WallUs), out _)!.IsLimited);
+        Assert.Equal(isLimited, _bench.Foresee().IsLimited);
     }
 
     [Fact]

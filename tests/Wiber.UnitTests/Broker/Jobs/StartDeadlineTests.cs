@@ -1,5 +1,7 @@
+using Wiber.Client.Messages;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Transactions;
 using Wiber.UnitTests.Broker.Jobs.Model;
 
 namespace Wiber.UnitTests.Broker.Jobs;
@@ -127,6 +129,46 @@ public sealed class StartDeadlineTests : IDisposable
         Watch(60);
 
         Assert.Equal("b", _bench.LeaseAll());
+    }
+
+    [Fact]
+    public void A_wait_for_the_running_limit_counts_only_after_the_running_job_has_lost_its_worker()
+    {
+        _bench.Node.Apply(new LimitQueue(ModelWorld.Queue, 1));
+        Array.ForEach(["a", "b"], name => _bench.Start(name));
+        Assert.Equal("a", _bench.LeaseAll());
+        Watch(60);
+
+        _bench.ExpireSession();
+
+        AssertDiesAfter(DeadlineSeconds, "b");
+    }
+
+    [Fact]
+    public void A_wait_behind_an_open_transaction_does_not_count()
+    {
+        _bench.Start("before");
+        ProducerEpoch producer = _bench.Node.Apply(new InitTransactions("p", ProducerEpoch.None, 60_000)).Transaction!.Producer;
+        RecordNumbers numbers = TransactionMark.Add(new RecordNumbers(producer.ProducerId, producer.Epoch, 0), mayOpen: true);
+        _bench.Node.Apply(_bench.Node.Log.AppendNumbered(ModelWorld.Topic, numbers, new TestMessage("undecided")));
+        _bench.Start("behind");
+        AssertDiesAfter(DeadlineSeconds, "before");
+
+        _bench.Node.Apply(new EndTransaction("p", producer, IsCommit: true, RaisesEpoch: true));
+
+        AssertDiesAfter(DeadlineSeconds, "behind");
+    }
+
+    [Fact]
+    public void A_deadline_that_is_set_again_starts_from_zero()
+    {
+        _bench.Start("job");
+        Watch(DeadlineSeconds - 1);
+
+        _bench.Alter(policy => policy with { StartWithinMs = 0 });
+        _bench.Alter(policy => policy with { StartWithinMs = DeadlineSeconds * 1_000 });
+
+        AssertDiesAfter(DeadlineSeconds, "job");
     }
 
     [Theory]

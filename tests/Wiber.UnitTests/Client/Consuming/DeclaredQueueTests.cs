@@ -56,6 +56,19 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
     }
 
     [Fact]
+    public async Task Only_a_client_that_knows_the_rate_limit_and_the_deadline_removes_them_with_a_replacement()
+    {
+        await _admin.CreateQueueAsync("replaced", new() { Attempts = 3, RateLimit = "5/s", StartWithinMs = 60_000 });
+        using var body = new StringContent("{}", null, "application/json");
+
+        using HttpResponseMessage older = await node.Http.PutAsync("/v1/queues/replaced?from=latest&replace=true", body);
+
+        Assert.True((await _admin.GetQueueAsync("replaced")).Policy is { Attempts: 10, RateLimit: "5/s", StartWithinMs: 60_000 });
+        Assert.True((await _admin.DeclareQueueAsync("replaced", new(), runExisting: false, replace: true, _deadline.Token)).Policy
+            is { RateLimit: null, StartWithinMs: null });
+    }
+
+    [Fact]
     public async Task A_queue_without_workers_ends_a_job_at_its_deadline()
     {
         await RejectAsync("such as 2h", _admin.CreateQueueAsync("absent", new() { StartWithinMs = 5 }));

@@ -224,6 +224,25 @@ public sealed class HostedJobTests(SingleNode node) : HostedJobBench(node)
     }
 
     [Fact]
+    public async Task A_deploy_declares_a_rate_limit_a_deadline_and_an_interval_and_removes_omitted_limits()
+    {
+        async Task<(string?, long?, string)> DeployAsync(QueuePolicy policy)
+        {
+            IHost host = await StartAsync(wiber => wiber.AddQueue(Queue, policy).AddSchedule(Queue, "@every 45m", Queue, "x"));
+            await host.Services.GetServices<IHostedService>().OfType<DeclarationService>().Single().ExecuteTask!
+                .WaitAsync(TimeSpan.FromMinutes(1));
+            QueuePolicy stored = (await Client.GetQueueAsync(Queue)).Policy;
+            return (stored.RateLimit, stored.StartWithinMs, (await Client.GetSchedulesAsync()).Single(each => each.Name == Queue).Cron);
+        }
+
+        (string? limit, long? deadlineMs, string cron) = await DeployAsync(new() { RateLimit = "30/m", StartWithin = TimeSpan.FromHours(2) });
+
+        Assert.Equal(("30/m", 7_200_000), (limit, deadlineMs));
+        Assert.StartsWith("@every 45m from ", cron, StringComparison.Ordinal);
+        Assert.Equal((null, null, cron), await DeployAsync(new()));
+    }
+
+    [Fact]
     public async Task A_rejected_declaration_is_logged_and_degrades_the_health_check()
     {
         await StartAsync(wiber => wiber.AddQueue(Queue).AddSchedule(Queue, "daily", Queue, "x"));
