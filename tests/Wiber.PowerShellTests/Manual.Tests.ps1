@@ -218,7 +218,7 @@ Describe 'The job recipes' -Tag NotOnWine {
         $null = Invoke-Expression $holidays
         Start-WiberJob invoices | Receive-WiberJob -Wait -Timeout 60 | Should -Be sent
 
-        Add-Content holidays.txt (0, 1).ForEach({ (Get-Date).AddDays($_).ToString('yyyy-MM-dd') })
+        Add-Content holidays.txt (-1, 0, 1).ForEach({ (Get-Date).AddDays($_).ToString('yyyy-MM-dd') })
         Start-WiberJob invoices | Receive-WiberJob -Wait -Timeout 60 | Should -Be 'skipped a holiday'
     }
 
