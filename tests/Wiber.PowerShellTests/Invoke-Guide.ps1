@@ -18,7 +18,7 @@ $pages = @{
     growing         = @{ Blocks = 'RecoveryGuideTests'; Nodes = 3 }
     http            = @{ Blocks = 'DocumentedCurlTests' }
     installation    = @{ Nodes = 3; Fill = @{ ID = 'n1' } }
-    'job-recipes'   = @{ Blocks = 'Manual.Tests.ps1 and Queues.Tests.ps1' }
+    'job-recipes'   = @{ Setup = { Set-Content menu.txt tea; Set-Content Clear-Logs.ps1 "'deleted 12 files'" } }
     jobs            = @{
         Blocks = 'Runs.Tests.ps1'
         Setup  = { New-WiberQueue split; New-WiberSchedule nightly '0 2 * * *' -Queue split -Payload a; Start-WiberSchedule nightly }

@@ -110,13 +110,19 @@ Describe 'The outbox recipe' -Tag NotOnWine {
 
         $db = New-Object Microsoft.Data.Sqlite.SqliteConnection "Data Source=$TestDrive/shop.db;Pooling=False"
         $db.Open()
-        $create, $store, $relay = Get-GuideBlock outbox.md
+        $create, $store, $relay, $read = Get-GuideBlock outbox.md
         Invoke-Expression "$create`n$store"
         $null = New-WiberTopic orders
     }
 
     AfterAll {
         $db.Dispose()
+    }
+
+    It 'prints what the page shows' {
+        Invoke-Expression $relay
+        $printed = (Invoke-Expression $read | Out-String) -replace '\e\[[\d;]*m'
+        (Get-Content "$root/docs/guides/outbox.md" -Raw) -replace '\s+', ' ' | Should -BeLikeExactly "*text $(-split $printed) ??? In *"
     }
 
     It 'publishes each committed order once and in order, after a crash before or after any step' {

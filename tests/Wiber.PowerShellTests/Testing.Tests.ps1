@@ -25,6 +25,10 @@ Describe 'The recipe of the manual' {
             "passed `$(`$result.PassedCount) failed `$(`$result.FailedCount): `$(`$result.Failed.ErrorRecord)"
 "@
         $said[-1] | Should -Match '^passed 3 failed 1: only [0-3] lossy arrived' -Because ($said -join "`n")
+
+        $shown = [regex]::Match($page, '(?s)```text(.*?)…').Groups[1].Value -replace '\s+', ' '
+        $shown | Should -Not -BeNullOrEmpty
+        "$said" -replace '\e\[[\d;]*m' -replace '\s+', ' ' | Should -Match ([regex]::Escape($shown))
     }
 }
 
