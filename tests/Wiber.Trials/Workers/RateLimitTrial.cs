@@ -22,7 +22,7 @@ internal static class RateLimitTrial
         await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         await FillAsync(cluster.Client, "paced", $"{Limit}/s", jobs);
         var starts = new ConcurrentQueue<long>();
-        Task draining = DrainAsync(cluster.Client, "paced", jobs, parallel: 4, starts);
+        Task draining = DrainAsync(cluster.Client, "paced", jobs, parallel: 4, workMs: 0, starts);
         await Task.WhenAny(draining, Task.Delay(TimeSpan.FromSeconds(jobs / 2.0 / Limit)));
         string leader = await cluster.WaitForLeaderAsync();
         long killed = Stopwatch.GetTimestamp();
@@ -42,24 +42,37 @@ internal static class RateLimitTrial
     public static async Task<int> CompareAsync(int jobs)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
+
+        // Workers prefetch only under a very high limit, so the second case shows what short jobs lose without that.
+        double[] shares =
+        [
+            await CompareAsync(cluster.Client, "1000000/s", jobs, parallel: 64, workMs: 0),
+            await CompareAsync(cluster.Client, "1000/s", jobs: 400, parallel: 1, workMs: 10),
+        ];
+        return shares.Min() >= RateShareMin ? 0 : 1;
+    }
+
+    private static async Task<double> CompareAsync(WiberClient client, string limit, int jobs, int parallel, int workMs)
+    {
         List<double> free = [], limited = [];
         for (int round = 0; round <= Rounds; round++)
         {
             // The order alternates, and the first round only warms up.
             foreach (bool hasLimit in (bool[])[round % 2 == 0, round % 2 != 0])
             {
-                string queue = $"{(hasLimit ? "limited" : "free")}-{round}";
-                await FillAsync(cluster.Client, queue, hasLimit ? "1000000/s" : "0", jobs);
+                string queue = $"{(hasLimit ? "limited" : "free")}-{workMs}-{round}";
+                await FillAsync(client, queue, hasLimit ? limit : "0", jobs);
                 long start = Stopwatch.GetTimestamp();
-                await DrainAsync(cluster.Client, queue, jobs, parallel: 64, starts: null);
+                await DrainAsync(client, queue, jobs, parallel, workMs, starts: null);
                 (hasLimit ? limited : free).AddRange(round > 0 ? [jobs / Stopwatch.GetElapsedTime(start).TotalSeconds] : []);
             }
         }
 
         double share = limited.Median() / free.Median();
+        Console.WriteLine($"jobs of {workMs} ms, with a limit of {limit}");
         Console.WriteLine($"jobs/s without a limit: median {free.Median():N0} of {Rounds}, from {free.Min():N0} to {free.Max():N0}");
         Console.WriteLine($"jobs/s below a limit:   median {limited.Median():N0}, from {limited.Min():N0} to {limited.Max():N0}; ratio {share:F3}");
-        return share >= RateShareMin ? 0 : 1;
+        return share;
     }
 
     private static async Task FillAsync(WiberClient client, string queue, string limit, int jobs)
@@ -71,7 +84,8 @@ internal static class RateLimitTrial
         }
     }
 
-    private static async Task DrainAsync(WiberClient client, string queue, int jobs, int parallel, ConcurrentQueue<long>? starts)
+    private static async Task DrainAsync(
+        WiberClient client, string queue, int jobs, int parallel, int workMs, ConcurrentQueue<long>? starts)
     {
         using var stop = new CancellationTokenSource(TimeSpan.FromMinutes(30));
         var started = new int[jobs];
@@ -94,7 +108,7 @@ internal static class RateLimitTrial
             starts?.Enqueue(Stopwatch.GetTimestamp());
             return Interlocked.Increment(ref started[job.Offset]) == 1 && Interlocked.Decrement(ref jobs) == 0
                 ? stop.CancelAsync()
-                : Task.CompletedTask;
+                : Task.Delay(workMs);
         }
     }
 }
