@@ -70,14 +70,20 @@ public sealed partial class WiberClient
     /// <param name="queue">The queue name, or null for all queues that the caller may read.</param>
     /// <param name="filter">The conditions, such as a <see cref="JobCauseList.Filter"/>.</param>
     /// <param name="progress">Receives the number of jobs so far.</param>
+    /// <param name="warn">Receives a warning for each run whose follow-up is retried while other jobs of it stay dead.</param>
     /// <param name="cancellationToken">The token to cancel the operation. The jobs so far stay retried.</param>
-    /// <exception cref="WiberApiException">A request was rejected or was not confirmed in time.</exception>
+    /// <exception cref="WiberApiException">
+    /// A request was rejected or was not confirmed in time, or a job could not be retried, which does not stop the others.
+    /// </exception>
     public async Task<long> RetryFailedJobsAsync(
-        string? queue, JobFilter filter, IProgress<long>? progress = null, CancellationToken cancellationToken = default)
+        string? queue, JobFilter filter, IProgress<long>? progress = null, Action<string>? warn = null,
+        CancellationToken cancellationToken = default)
     {
         FailedJobSet jobs = await FailedJobSet.CountAsync(this, queue, filter, cancellationToken).ConfigureAwait(false);
-        return await CreateChange(progress).RetryAsync(jobs.ListAsync(cancellationToken), cancellationToken).ConfigureAwait(
-            false);
+        JobChange change = CreateChange(progress, warn);
+        long count = await change.RetryAsync(jobs.ListAsync(cancellationToken), cancellationToken).ConfigureAwait(false);
+        change.Warnings.ForEach(warning => warn?.Invoke(warning));
+        return change.FirstError is { } error ? throw Incomplete($"retried {count} of {jobs}; {error}") : count;
     }
 
     /// <summary>
@@ -87,13 +93,16 @@ public sealed partial class WiberClient
     /// <param name="filter">The conditions, such as a <see cref="JobCauseList.Filter"/>.</param>
     /// <param name="progress">Receives the number of jobs so far.</param>
     /// <param name="cancellationToken">The token to cancel the operation. The jobs so far stay cancelled.</param>
-    /// <exception cref="WiberApiException">A request was rejected or was not confirmed in time.</exception>
+    /// <exception cref="WiberApiException">
+    /// A request was rejected or was not confirmed in time, or a job could not be cancelled, which does not stop the others.
+    /// </exception>
     public async Task<long> CancelFailedJobsAsync(
         string? queue, JobFilter filter, IProgress<long>? progress = null, CancellationToken cancellationToken = default)
     {
         FailedJobSet jobs = await FailedJobSet.CountAsync(this, queue, filter, cancellationToken).ConfigureAwait(false);
-        return await CreateChange(progress).CancelAsync(jobs.ListAsync(cancellationToken), cancellationToken).ConfigureAwait(
-            false);
+        JobChange change = CreateChange(progress, warn: null);
+        long count = await change.CancelAsync(jobs.ListAsync(cancellationToken), cancellationToken).ConfigureAwait(false);
+        return change.FirstError is { } error ? throw Incomplete($"cancelled {count} of {jobs}; {error}") : count;
     }
 
     /// <summary>Continues a search until it has found enough jobs, has ended, or has sent its number of requests.</summary>
@@ -122,8 +131,12 @@ public sealed partial class WiberClient
                 "asOf", filter.AsOf?.ToString(CultureInfo.InvariantCulture));
     }
 
-    private JobChange CreateChange(IProgress<long>? progress) => new(this)
+    /// <summary>The other jobs have changed despite the error.</summary>
+    private static WiberApiException Incomplete(string detail) => new("invalid_argument", null, detail) { MayBeStored = true };
+
+    private JobChange CreateChange(IProgress<long>? progress, Action<string>? warn) => new(this)
     {
+        FormatRetry = warn is null ? null : _ => $"{nameof(RetryFailedJobsAsync)} with only JobFilter.Run",
         Progress = count =>
         {
             progress?.Report(count);

@@ -100,7 +100,7 @@ internal sealed class ClientRoutes(IServiceProvider services, RequestKinds kinds
         routes.MapPatch("/v1/queues/{group}", ToLeader(WithoutQuery(queues.HandleAlterAsync)));
         routes.MapPost("/v1/queues/{group}/jobs", ToLeader(queues.HandleStartAsync)).WithMetadata(kinds.Publish);
         routes.MapGet("/v1/jobs", services.Create<RunJobsEndpoint>().HandleAsync);
-        var search = services.GetRequiredService<JobSearchEndpoint>();
+        var search = services.Create<JobSearchEndpoint>();
         routes.MapGet("/v1/jobs/causes", search.HandleCausesAsync);
         routes.MapGet("/v1/jobs/search", search.HandleSearchAsync);
     }

@@ -63,7 +63,7 @@ internal sealed class NodeWebServer(
         .AddSingleton<LogProposer>().AddSingleton<Publisher>().AddSingleton<RelayPublisher>().AddSingleton<ProducerIds>()
         .AddSingleton<TopicChanges>().AddSingleton<MemberChanges>().AddSingleton<TokenChanges>()
         .AddSingleton<QueueStepRunner>().AddSingleton<DeadJobSender>().AddSingleton<Jobs.Legacy.DelayedMessages>()
-        .AddSingleton<JobSteering>().AddSingleton<JobSearchEndpoint>()
+        .AddSingleton<JobSteering>().AddSingleton<JobScanGate>()
         .AddSingleton<FailedJobReader>()
         .AddSingleton<StorageStatusWriter>().AddSingleton<WorkStatusWriter>().AddSingleton<InjectedFaults>().AddSingleton<RetiredPeers>()
         .AddSingleton<ClusterGate>().AddSingleton<LeaderForwarder>().AddSingleton<RequestKinds>().AddSingleton<SessionServices>()

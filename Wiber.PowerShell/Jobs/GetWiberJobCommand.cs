@@ -5,6 +5,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
 using Wiber.PowerShell.Pipeline;
@@ -135,6 +136,17 @@ public sealed class GetWiberJobCommand : ClusterCommand
     [Alias("R")] // -Run would make this abbreviation ambiguous.
     public new object RequestTimeout { get => base.RequestTimeout; set => base.RequestTimeout = value; }
 
+    /// <summary>
+    /// Specifies the cluster's configuration file, or node addresses such as 'http://10.0.0.1:9101, http://10.0.0.2:9101'. Objects from
+    /// this module have a Config property, so a piped object selects its own cluster. Default: the connected cluster, then WIBER_CONFIG,
+    /// then cluster.toml in the current directory, then that of this machine's services.
+    /// </summary>
+    [Parameter(ValueFromPipelineByPropertyName = true)]
+    [ArgumentCompleter(typeof(ConfigCompleter))]
+    [ValidateNotNullOrEmpty]
+    [Alias("C")] // -Cause would make this abbreviation ambiguous.
+    public new string? Config { get => base.Config; set => base.Config = value; }
+
     /// <summary>Specifies the maximum number of jobs. Default: unlimited.</summary>
     [Parameter(ParameterSetName = ByFilter)]
     [Parameter(ParameterSetName = nameof(Search))]
@@ -166,8 +178,11 @@ public sealed class GetWiberJobCommand : ClusterCommand
 
     internal override bool PoolsConnections => true;
 
+    private WiberJobCause? PipedCause => Piped?.Current?.BaseObject as WiberJobCause;
+
     internal override void ProcessInput()
     {
+        RejectReplacedCondition();
         ClusterConnection connection = ConnectToLeader();
         Run = Run is null ? null : JobSearch.ResolveRun(this, Run);
         WriteMatches(connection);
@@ -180,6 +195,29 @@ public sealed class GetWiberJobCommand : ClusterCommand
         if (_count == 0 && Enum.GetNames<WiberJobState>().Contains(Id, StringComparer.OrdinalIgnoreCase))
         {
             AdviseOnce($"No job has the ID {Id}. To select jobs by their state, specify -State {Id}.");
+        }
+    }
+
+    /// <summary>A parameter may narrow a piped cause. One that replaced a condition would select jobs that were not counted.</summary>
+    private void RejectReplacedCondition()
+    {
+        if (PipedCause is not { Filter: var counted } cause)
+        {
+            return;
+        }
+
+        (string Parameter, object? Value)[] conditions =
+        [
+            (nameof(Queue), cause.Queue), (nameof(State), counted.State), (nameof(Key), counted.Key), (nameof(Id), counted.Id),
+            (nameof(Run), counted.Run), (nameof(After), counted.Since), (nameof(Before), counted.Until),
+            (nameof(ErrorText), counted.Error), (nameof(Cause), counted.Cause), (nameof(Search), cause), (nameof(Topic), cause),
+        ];
+        if (conditions.FirstOrDefault(each => each.Value is not null && Piped!.IsArgument(each.Parameter)).Parameter is { } name)
+        {
+            throw CommandException.InvalidArgument(
+                $"-{name} would replace a condition of the piped cause, and select jobs that were not counted",
+                $"Omit -{name}, or count again with Get-WiberJob -ByError.",
+                cause);
         }
     }
 
@@ -265,7 +303,8 @@ public sealed class GetWiberJobCommand : ClusterCommand
             WriteJobs(connection, name);
         }
         catch (WiberApiException error)
-            when (error.Code == WiberErrorCodes.UnknownGroup && Id is null && Topic is null && Piped?.Message is null)
+            when (error.Code == WiberErrorCodes.UnknownGroup && Id is null && Topic is null && Piped?.Message is null
+                && PipedCause is null)
         {
             QueueJob? job = JobSearch.IsIndirect(name)
                 ? JobSearch.FindInAnyQueue(this, name)
@@ -301,7 +340,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
     private void WriteJobs(ClusterConnection connection, string queue)
     {
         long before = _count;
-        string? name = Piped?.Message is null && (After ?? Before ?? Run ?? ErrorText ?? Cause) is null ? Id : null;
+        string? name = Piped?.Message is null && (After ?? Before ?? Run ?? ErrorText ?? Cause ?? (object?)PipedCause) is null ? Id : null;
 
         // Only after -Id does an ID take precedence over a handle.
         bool isHandle = name is not null && JobNames.ParseHandle(name) is not null && EngineInternals.IsPositional(this, nameof(Id));
@@ -355,7 +394,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
 
     private JobFilter ToFilter(WiberJobState? state)
     {
-        JobFilter piped = (Piped?.Current?.BaseObject as WiberJobCause)?.Filter ?? default;
+        JobFilter piped = PipedCause?.Filter ?? default;
         return piped with
         {
             State = state?.ToString().ToLowerInvariant() ?? piped.State,

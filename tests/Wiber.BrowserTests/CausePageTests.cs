@@ -87,6 +87,48 @@ public sealed class CausePageTests(DashboardFixture fixture) : DashboardTests(fi
     }
 
     [BrowserFact]
+    public async Task The_buttons_for_all_causes_are_absent_while_one_is_open()
+    {
+        await DeadJobs.CreateAsync(Client, "orders", 20);
+        IPage page = await Browser.OpenAsync("queues/orders");
+        await Press(page, "Cancel all");
+        await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("The jobs of all 3 causes");
+        await Press(page, "Keep");
+
+        await page.GetByRole(AriaRole.Link, new() { Name = DeadJobs.DiskFull }).ClickAsync();
+
+        await Expect(page.Locator(".job-error")).ToHaveTextAsync([DeadJobs.DiskFull]);
+        await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Cancel all", Exact = true })).ToHaveCountAsync(0);
+        await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Retry all", Exact = true })).ToHaveCountAsync(0);
+        await Client.DeleteGroupAsync("orders");
+    }
+
+    [BrowserFact]
+    public async Task The_field_Error_narrows_the_causes_and_the_jobs_of_a_run_in_all_of_its_queues()
+    {
+        OutgoingMessage job = OutgoingMessage.Text("x");
+        string[] queues = ["split", "rows-a", "rows-b"];
+        await Task.WhenAll(queues.Select(queue => Client.CreateQueueAsync(queue, new QueuePolicy { Attempts = 1 })));
+        await Client.StartJobsAsync("split", [job with { Id = "night" }]);
+        foreach (string queue in queues[1..])
+        {
+            await Client.StartChildrenAsync(queue, "split/night", Enumerable.Range(0, 31).Select(i => job with { Id = $"{queue}{i}" }));
+            await DeadJobs.EndAsync(Client, queue, 31, leased => leased.Offset == 0 ? DeadJobs.DiskFull : DeadJobs.Offline);
+        }
+
+        IPage page = await Browser.OpenAsync("schedules/split%2Fnight");
+        await page.Locator("#section-schedules").GetByRole(AriaRole.Searchbox, new() { Name = "Error" }).FillAsync("offline");
+        await page.Keyboard.PressAsync("Enter");
+
+        await Expect(page.Locator(".cause-count")).ToHaveTextAsync(["30", "30"]);
+        await Expect(page.Locator(".job-error")).ToHaveTextAsync(Enumerable.Repeat(DeadJobs.Offline, 50));
+        await Press(page, "Next page");
+        await Expect(page.Locator(".job-error")).ToHaveTextAsync(Enumerable.Repeat(DeadJobs.Offline, 10));
+        Assert.Empty(Browser.Complaints);
+        await Task.WhenAll(queues.Select(queue => Client.DeleteGroupAsync(queue)));
+    }
+
+    [BrowserFact]
     public async Task A_job_is_started_from_its_queue_and_found_by_a_part_of_its_id()
     {
         await Client.CreateQueueAsync("letters");

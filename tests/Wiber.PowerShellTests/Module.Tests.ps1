@@ -47,7 +47,8 @@ Describe 'The module' {
                 foreach ($length in 1..$name.Length) {
                     $prefix = $name.Substring(0, $length)
                     if ($others -like "$prefix*") { continue }
-                    try { $null = $cmdlet.ResolveParameter($prefix) } catch { "$cmdlet -$prefix" }
+                    $bound = try { $cmdlet.ResolveParameter($prefix).Name } catch { $null }
+                    if ($bound -ne $parameter.Name) { "$cmdlet -$prefix" }
                 }
             }
         }

@@ -47,6 +47,12 @@ Describe 'A run' {
         $causes -join '; ' | Should -Be '3 × customer … has no account; 2 × the database is offline'
         ($causes[0] | Get-WiberJob).Id | Should -Be night/c3, night/c4, night/c5
         { $causes[0] | Select-Object * | Get-WiberJob } | Should -Throw '*copy of a cause*'
+        $dead = Get-WiberJob $rows -State Dead -ErrorText offline -ByError
+        foreach ($replaced in @{ State = 'Retrying' }, @{ ErrorText = 'e' }, @{ Cause = $causes[0].Cause }, @{ Queue = $split }, @{ Search = 'c' }) {
+            { $dead | Get-WiberJob @replaced } | Should -Throw "*-$($replaced.Keys) would replace a condition*"
+        }
+        ($causes[0] | Get-WiberJob -State Dead -Id night/c4).Id | Should -Be night/c4
+        $causes[0] | Get-WiberJob -Id "$rows/night/c1" | Should -BeNullOrEmpty
         $causes[0] | Restart-WiberJob -WhatIf
         ($causes[0] | Restart-WiberJob -PassThru).State | Should -Be Waiting, Waiting, Waiting
         @(Get-WiberJob $rows -ErrorText account).Count | Should -Be 1

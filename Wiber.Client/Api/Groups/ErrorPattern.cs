@@ -31,11 +31,13 @@ internal sealed class ErrorPattern
         Text = text;
         ReadOnlySpan<char> previous = default;
         bool isExitCode = false;
+        Span<int> closes = stackalloc int[ClosingQuotes.Length];
+        int space = 0;
         for (int start = 0; start < text.Length;)
         {
             if (Separators.Contains(text[start]))
             {
-                if (FindEndOfQuotedValue(start) is { } close)
+                if (FindEndOfQuotedValue(start, closes, ref space) is { } close)
                 {
                     _values.Add((start + 1)..close);
                     start = close;
@@ -151,7 +153,10 @@ internal sealed class ErrorPattern
     }
 
     /// <summary>Returns null for an apostrophe, and for a quoted message, as in <c>Error 5: 'database is locked'</c>.</summary>
-    private int? FindEndOfQuotedValue(int open)
+    /// <param name="open">The position of a separator.</param>
+    /// <param name="closes">The next closing quote of each kind. Earlier calls' results are reused, so that the time is linear.</param>
+    /// <param name="space">The next space, likewise.</param>
+    private int? FindEndOfQuotedValue(int open, Span<int> closes, ref int space)
     {
         int kind = OpeningQuotes.IndexOf(Text[open], StringComparison.Ordinal);
         if (kind < 0 || (open > 0 && Text[open - 1] is not (' ' or '(' or '[' or '{' or '=' or ':' or ',' or '\'' or '"')))
@@ -159,14 +164,16 @@ internal sealed class ErrorPattern
             return null;
         }
 
-        int close = open;
-        do
+        ref int close = ref closes[kind];
+        while (close <= open || (close + 1 < Text.Length && char.IsLetterOrDigit(Text[close + 1])))
         {
-            close = Text.IndexOf(ClosingQuotes[kind], close + 1);
+            close = FindNext(ClosingQuotes[kind], Math.Max(open, close));
         }
-        while (close > 0 && close + 1 < Text.Length && char.IsLetterOrDigit(Text[close + 1]));
 
-        return close < 0 || (Text.AsSpan(0, open).TrimEnd().EndsWith(":") && Text.AsSpan(open..close).Contains(' '))
-            ? null : close;
+        space = space > open ? space : FindNext(' ', open);
+        return close == Text.Length || (space < close && Text.AsSpan(0, open).TrimEnd().EndsWith(":")) ? null : close;
     }
+
+    /// <summary>Returns the length of the text if the character does not occur again.</summary>
+    private int FindNext(char wanted, int after) => Text.IndexOf(wanted, after + 1) is >= 0 and var index ? index : Text.Length;
 }

@@ -3,7 +3,6 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
-using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Background.ClockSync;
@@ -19,12 +18,9 @@ namespace Wiber.Node.Api.Jobs;
 /// cover the queues that the caller may read, and end a page when its work is used up.
 /// </summary>
 internal sealed class JobSearchEndpoint(
-    MessageBroker broker, NodeLimits limits, ClockSynchronizer clocks, ProgressTable progress, ReadGate gate) : IDisposable
+    MessageBroker broker, ClockSynchronizer clocks, ProgressTable progress, ReadGate gate, JobScanGate scans)
 {
     private const int CausesPerPage = 1_000;
-
-    /// <summary>One scan runs at a time, so that any number of them take at most one core from publishes.</summary>
-    private readonly SemaphoreSlim _turn = new(1);
 
     public async Task HandleCausesAsync(HttpContext context)
     {
@@ -49,24 +45,11 @@ internal sealed class JobSearchEndpoint(
             page, WiberJsonContext.Default.JobPage, cancellationToken: context.RequestAborted);
     }
 
-    public void Dispose() => _turn.Dispose();
-
     private async Task<T> ScanAsync<T>(HttpContext context, Func<Caller, T> scan)
     {
         var caller = Caller.Of(context.Request);
         await gate.PassAsync(context, ReadGate.Linearizable);
-        await _turn.WaitAsync(context.RequestAborted);
-        try
-        {
-            limits.RequireAnswerRoom(caller);
-
-            // The read gate can continue on a thread that serves other requests.
-            return await Task.Run(() => scan(caller), context.RequestAborted);
-        }
-        finally
-        {
-            _turn.Release();
-        }
+        return await scans.RunAsync(caller, () => scan(caller), context.RequestAborted);
     }
 
     private JobReader Open(Caller caller, string queue) => new(broker, clocks, progress, caller, queue);

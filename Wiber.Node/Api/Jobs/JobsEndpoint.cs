@@ -24,7 +24,8 @@ namespace Wiber.Node.Api.Jobs;
 /// </summary>
 internal sealed class JobsEndpoint(
     MessageBroker broker, Leadership leadership, NodeLimits limits, ClockSynchronizer clocks,
-    ProgressTable progressTable, ReadGate gate, JobSteering steering, DelayedMessages delayedMessages, CancellationToken stopping)
+    ProgressTable progressTable, ReadGate gate, JobScanGate scans, JobSteering steering, DelayedMessages delayedMessages,
+    CancellationToken stopping)
 {
     private readonly ReplaceablePolls _watches = new();
 
@@ -36,7 +37,9 @@ internal sealed class JobsEndpoint(
         int limit = JobQuery.ParseLimit(request);
         JobReader reader = await OpenAsync(context);
         var query = JobQuery.Parse(request, broker.Schedules, clocks, reader.Runs);
-        JobPage page = new JobLister(broker, reader, Caller.Of(request), query).List(from, limit);
+        JobPage List() => new JobLister(broker, reader, Caller.Of(request), query).List(from, limit);
+
+        JobPage page = query.SelectsFailures ? await scans.RunAsync(Caller.Of(request), List, context.RequestAborted) : List();
         await WriteAsync(context, new DelayedJobs(broker, delayedMessages, reader, Caller.Of(request)).Append(page, query, from, limit));
     }
 

@@ -66,9 +66,8 @@ internal static class CommandTexts
     public static CommandText Steer(ClusterFacts cluster, MonitorCommand command, JobCause cause, string? run)
     {
         (string verb, string cmdlet) = command == MonitorCommand.CancelJob ? ("cancel", "Stop") : ("retry", "Restart");
-        CommandText list = Jobs(cluster, cause.Queue, new JobFilter { Run = run, Cause = cause.Id });
-        return list with { Shell = $"wiber jobs {verb}{list.Shell["wiber jobs".Length..]}", Cmdlet =
-            $"{list.Cmdlet} | {cmdlet}-WiberJob" };
+        CommandText list = Jobs(cluster, cause.Queue, new JobFilter { Run = run, Cause = cause.Id }, parameter: " -ByError");
+        return new CommandText($"wiber jobs {verb}{list.Shell["wiber jobs".Length..]}", $"{list.Cmdlet} | {cmdlet}-WiberJob");
     }
 
     public static CommandText Jobs(

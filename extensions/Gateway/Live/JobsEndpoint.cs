@@ -66,14 +66,17 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
         await JsonAnswer.WriteAsync(context, new JobViewPage(jobs, page.Next), GatewayJsonContext.Default.JobViewPage);
     }
 
-    /// <summary><c>GET /live/jobs</c>: the jobs of a run, with the filters of the node's route.</summary>
+    /// <summary><c>GET /live/jobs</c>: the jobs of a run, by state and error.</summary>
     public async Task HandleRunAsync(HttpContext context)
     {
         IQueryCollection query = context.Request.Query;
         string run = (string?)query["run"] is { Length: > 0 } given
             ? await RunLookup.ResolveAsync(gateway.Client, given, context.RequestAborted)
             : throw new ProblemException(GatewayProblem.Invalid("specify run"));
-        JobPage page = await gateway.Client.GetRunAsync(run, query["state"], query["after"], PageSize, context.RequestAborted);
+        var filter = new JobFilter { Run = run, State = query["state"], Error = query["error"] };
+        JobPage page = filter.Error is null
+            ? await gateway.Client.GetRunAsync(run, filter.State, query["after"], PageSize, context.RequestAborted)
+            : await ListFailedAsync(filter, query["after"], context.RequestAborted);
         JobView[] jobs = JobView.Of(page.Jobs, queue: null);
         await JsonAnswer.WriteAsync(context, new JobViewPage(jobs, page.Next, page.Run), GatewayJsonContext.Default.JobViewPage);
     }
@@ -100,6 +103,28 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
         (string?)query[name] is not { } text ? null
         : Instant.TryParseTyped(text, DateTimeStyles.AssumeUniversal, out DateTimeOffset time) ? time
         : throw new ProblemException(GatewayProblem.Invalid($"{name} must be a timestamp such as 2026-01-31T12:00:00Z"));
+
+    /// <summary>Only the routes of the queues select by error, so the cursor of a run's page is <c>CURSOR/QUEUE</c>.</summary>
+    private async Task<JobPage> ListFailedAsync(JobFilter filter, string? after, CancellationToken cancellationToken)
+    {
+        RunSummary? run = (await gateway.Client.GetRunAsync(filter.Run!, null, null, limit: 1, cancellationToken)).Run;
+        JobCauseList counted = await gateway.Client.GetJobCausesAsync(null, filter, cancellationToken);
+        (string cursor, string first) = after?.Split('/', 2) is [var position, var name] ? (position, name) : ("", "");
+        var jobs = new List<QueueJob>();
+        foreach (string queue in counted.Causes.Select(cause => cause.Queue).Distinct().Order(StringComparer.Ordinal)
+            .Where(queue => string.CompareOrdinal(queue, first) >= 0))
+        {
+            JobPage page = jobs.Count == PageSize ? new JobPage { Jobs = [], Next = "" } : await gateway.Client.PollJobsAsync(
+                queue, counted.Filter, queue == first && cursor.Length > 0 ? cursor : null, PageSize - jobs.Count, cancellationToken);
+            jobs.AddRange(page.Jobs);
+            if (page.Next is not null)
+            {
+                return new JobPage { Jobs = jobs, Next = $"{page.Next}/{queue}", Run = run };
+            }
+        }
+
+        return new JobPage { Jobs = jobs, Run = run };
+    }
 
     private async Task<JobView[]> DescribeAsync(string queue, IReadOnlyList<QueueJob> jobs, CancellationToken cancellationToken) => JobView.Of(
         jobs, jobs.Any(job => job is { Worker: not null, Client: null }) ? await gateway.Client.GetGroupAsync(queue, cancellationToken) : null);

@@ -37,6 +37,7 @@ public sealed class ErrorCauseTests
 
     [Theory]
     [InlineData("row 7 of 20 in 'a b.csv'", "row 8 of 20 in ''", "row … of 20 in '…'")]
+    [InlineData("The term 'foo' is not recognized", "The term 'bar' is not recognized", "The term '…' is not recognized")]
     [InlineData("zip code 12345 is unknown", "zip code 54321 is unknown", "zip code … is unknown")]
     [InlineData("no mail for a@example.org.", "no mail for b@example.org.", "no mail for ….")]
     [InlineData("x\u001e\nat f, /srv/a.ps1: line 1\u001e\nLast output:\nAda", "x\u001e\nat f, C:\\jobs\\a.ps1: line 1", "x")]
@@ -45,6 +46,21 @@ public sealed class ErrorCauseTests
         Assert.Equal(ErrorCause.Of(one).Id, ErrorCause.Of(other).Id);
         Assert.Equal(text, ErrorCause.Of(one).Pattern.Merge(ErrorCause.Of(other).Pattern).Text);
         Assert.True(ErrorCause.Mentions(other, text));
+    }
+
+    /// <summary>A search to the end from each quote would take hours.</summary>
+    [Theory]
+    [InlineData("'a ", "")]
+    [InlineData("“a ", "")]
+    [InlineData(": 'a ", "'")]
+    [InlineData(":'a", " '")]
+    public void Millions_of_quotes_that_open_no_value_are_read_once(string part, string end)
+    {
+        string wording = string.Concat(Enumerable.Repeat(part, 2_000_000)) + end;
+
+        string merged = new ErrorPattern($"{wording} 1").Merge(new ErrorPattern($"{wording} 2")).Text;
+
+        Assert.Equal($"{wording} …", merged);
     }
 
     [Fact]

@@ -3,6 +3,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Jobs;
 using Wiber.Testing;
@@ -81,6 +82,55 @@ public sealed class JobCauseTests(GuardedNode node) : IClassFixture<GuardedNode>
     }
 
     [Fact]
+    public async Task A_follow_up_that_is_retried_alone_gets_a_warning()
+    {
+        await CreateFailedRunAsync();
+        var warnings = new List<string>();
+
+        Assert.Equal(1, await Client.RetryFailedJobsAsync(_queue, new JobFilter { Error = "no total" }, warn: warnings.Add));
+
+        Assert.StartsWith($"run {_queue}/night still has 1 other dead job", Assert.Single(warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_rejected_retry_throws_after_the_other_jobs_were_retried()
+    {
+        await CreateFailedRunAsync();
+        var cancelFollowUp = new BlockingProgress(() => Client.CancelFailedJobsAsync(_queue, new JobFilter { Error = "no total" }));
+
+        WiberApiException error =
+            await Assert.ThrowsAsync<WiberApiException>(() => Client.RetryFailedJobsAsync(_queue, default, cancelFollowUp));
+
+        Assert.StartsWith("retried 1 of 2 jobs of 2 causes; cannot retry job night/sum", error.Detail, StringComparison.Ordinal);
+        Assert.Equal("night/ana", Assert.Single((await Client.GetJobsAsync(_queue, "waiting")).Jobs).Id);
+    }
+
+    [Theory]
+    [InlineData("/v1/jobs/causes?queue=QUEUE")]
+    [InlineData("/v1/jobs/search?text=offline")]
+    [InlineData("/v1/groups/QUEUE/jobs?error=offline")]
+    [InlineData("/v1/groups/QUEUE/jobs?cause=000000000000")]
+    [InlineData("/v1/groups/QUEUE/jobs?asOf=1")]
+    public async Task A_scan_waits_for_the_one_before_it_but_a_plain_list_does_not(string path)
+    {
+        await DeadJobs.CreateAsync(Client, _queue, 2);
+        using var ended = new SemaphoreSlim(0);
+        Task<bool> first = node.Get<JobScanGate>().RunAsync(Caller.Cluster, () => ended.Wait(Timeout.Infinite), default);
+
+        Task<JsonElement> second = _admin.GetAsync(path.Replace("QUEUE", _queue, StringComparison.Ordinal));
+        for (int i = 0; i < 20; i++)
+        {
+            await Client.GetJobsAsync(_queue, "dead");
+        }
+
+        bool hasWaited = !second.IsCompleted;
+        ended.Release();
+        await first;
+        Assert.True(hasWaited);
+        Assert.False((await second).TryGetProperty("detail", out _));
+    }
+
+    [Fact]
     public async Task A_search_finds_a_part_of_an_id_a_key_or_an_error_once_and_failed_jobs_first()
     {
         await Client.CreateQueueAsync(_queue, new QueuePolicy { Attempts = 2, PauseMs = 3_600_000 });
@@ -144,5 +194,21 @@ public sealed class JobCauseTests(GuardedNode node) : IClassFixture<GuardedNode>
         }
 
         return ids;
+    }
+
+    private async Task CreateFailedRunAsync()
+    {
+        await Client.CreateQueueAsync(_queue, new QueuePolicy { Attempts = 1 });
+        await _admin.StartAsync(_queue, "", "night");
+        await _admin.StartAsync(_queue, $"after={_queue}/night", "sum");
+        await _admin.StartAsync(_queue, $"parent={_queue}/night", "ana");
+        await DeadJobs.EndAsync(Client, _queue, 3, job => job.Id switch { "night" => null, "night/sum" => "no total", _ => "offline" });
+        await TestCluster.WaitUntilAsync(async () => (await Client.GetJobsAsync(_queue, "dead")).Jobs.Count == 2, "the dead jobs");
+    }
+
+    /// <summary>Acts between two pages of a change.</summary>
+    private sealed class BlockingProgress(Func<Task> act) : IProgress<long>
+    {
+        public void Report(long value) => Task.Run(act).GetAwaiter().GetResult();
     }
 }

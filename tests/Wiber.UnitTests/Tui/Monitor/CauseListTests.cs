@@ -4,6 +4,7 @@ using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;
 using Wiber.Tui.Monitor.Screen;
+using Wiber.Tui.Monitor.State;
 
 namespace Wiber.UnitTests.Tui.Monitor;
 
@@ -20,6 +21,16 @@ public sealed class CauseListTests
 
         Assert.Equal(
             new JobFilter { Cause = "a", AsOf = 1_200 }, Assert.Single(cluster.Effects.OfType<Effect.SteerCause>()).Filter);
+    }
+
+    [Fact]
+    public void The_PowerShell_command_of_an_action_pipes_the_cause_instead_of_its_jobs()
+    {
+        var cause = new JobCause { Id = "a", Queue = "import", Text = "offline" };
+
+        CommandText command = CommandTexts.Steer(SampleCluster.Running().State.Cluster, MonitorCommand.CancelJob, cause, run: null);
+
+        Assert.Matches(@"^Get-WiberJob import -Cause a -ByError( -Config \S+)? \| Stop-WiberJob$", command.Cmdlet);
     }
 
     [Fact]

@@ -53,7 +53,9 @@ export function jobCommands(queue, view) {
       console: `wiber jobs --search ${sh(text)}`,
       powerShell: `Get-WiberJob -Search ${powerShell(text)}`,
     } : {
-      curl: curl('GET', (queue ? path`/v1/groups/${queue}/jobs` : '/v1/jobs') + query({ state, key, id, run, since, until, error, cause })),
+      // Only the route of a queue selects by error.
+      curl: curl('GET', (queue || error ? path`/v1/groups/${queue || 'QUEUE'}/jobs` : '/v1/jobs')
+        + query({ state, key, id, run, since, until, error, cause })),
       ...listCommands(queue, view),
     },
   };

@@ -32,11 +32,11 @@ export function causesPanel(changed) {
   let current = '';
   const list = h('ul', { class: 'causes' });
   const status = h('p', { role: 'status' });
-  const tools = [
+  const forAll = [
     button('Retry all', 'plain', pressed => act(pressed, 'retry')),
     button('Cancel all', 'danger', pressed => act(pressed, 'cancel')),
-    commandButton(() => causeCommands(filter)),
   ];
+  const tools = [...forAll, commandButton(() => causeCommands(filter))];
   const frame = panel({ title: 'Causes', tools, fold: 'Actions' }, list, status);
   const poll = new Poll(signal => get(`/live/causes${query(filter)}`, signal), show, error => {
     setClass(status, 'bad');
@@ -56,6 +56,9 @@ export function causesPanel(changed) {
     setClass(status, 'hint');
     setText(status, rest > 0
       ? `${plural(rest, 'more job has', 'more jobs have')} other causes. Narrow the list with the field Error.` : '');
+
+    // Above the jobs of one cause, "all" would be taken for those.
+    forAll.forEach(each => setHidden(each, current !== ''));
     setHidden(frame.element, causes.length === 0);
   }
 
@@ -98,7 +101,7 @@ export function causesPanel(changed) {
     const { count: total, asOf } = cause ?? counted;
     await changeCounted(
       pressed, action, { ...filter, queue: cause?.queue ?? filter.queue, run: counted.run, cause: cause?.id, asOf }, total,
-      cause?.text ?? `All listed jobs, of ${plural(counted.causeCount, 'cause')}`);
+      cause?.text ?? (counted.causeCount === 1 ? counted.causes[0].text : `The jobs of all ${count(counted.causeCount)} causes`));
     changed();
   }
 

@@ -66,11 +66,10 @@ export function jobsPanel(changed, { showRun, isSearch = false } = {}) {
   const status = h('p', { class: 'hint', role: 'status' });
   const anyCause = button('Show all causes', 'plain', () => note({ cause: '', after: '' }));
   const tools = [retry, cancel, commandButton(() => jobCommands(queue, view))];
-  const searches =
-    [field('Id', id), field('Key', key), field('Error', error), field('Schedule or run', run), field('Since', since),
-      field('Until', until)];
+  const searches = showRun ? [field('Error', error)]
+    : [field('Id', id), field('Key', key), field('Error', error), field('Schedule or run', run), field('Since', since), field('Until', until)];
   const frame = panel({ title: 'Jobs', className: 'job-panel', tools, fold: 'Options' },
-    isSearch ? null : h('div', { class: 'filter foldable' }, field('State', state), ...showRun ? [] : searches, anyCause),
+    isSearch ? null : h('div', { class: 'filter foldable' }, field('State', state), ...searches, anyCause),
     table, h('div', { class: 'pages' }, first, next, status));
   const poll = new Poll(signal => read(queue, view, signal), take, failure => say('bad', `Not current: ${failure.message}`), undefined,
     { isCostly: isSearch });

@@ -89,7 +89,7 @@ export function runDetail() {
         poll.start();
       }
 
-      jobs.open('', new URLSearchParams({ run, state: query.get('state') ?? '', after: query.get('after') ?? '' }));
+      jobs.open('', new URLSearchParams([['run', run], ...[...query].filter(([name]) => ['state', 'error', 'after'].includes(name))]));
     },
     close() {
       poll.stop();
