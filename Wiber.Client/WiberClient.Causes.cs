@@ -22,7 +22,7 @@ public sealed partial class WiberClient
         string? queue, JobFilter filter = default, CancellationToken cancellationToken = default)
     {
         var causes = new Dictionary<(string Queue, string Id), JobCause>();
-        (long count, long asOf, string? next) = (0, 0, null);
+        (long count, long asOf, string? next, string? warning) = (0, 0, null, null);
         do
         {
             JobCauseList page = await ReadAcrossQueuesAsync(
@@ -38,11 +38,15 @@ public sealed partial class WiberClient
                 }
             }
 
+            warning ??= page.Warning;
             (count, next, filter) = (count + page.Count, page.Next, filter with { Run = page.Run ?? filter.Run });
         }
         while (next is not null);
 
-        return new JobCauseList { Causes = JobCause.Sort(causes.Values), Count = count, Filter = filter with { AsOf = asOf } };
+        return new JobCauseList
+        {
+            Causes = JobCause.Sort(causes.Values), Count = count, Filter = filter with { AsOf = asOf }, Warning = warning,
+        };
     }
 
     /// <summary>
@@ -110,15 +114,16 @@ public sealed partial class WiberClient
         string text, string? after, int limit, int requestsMax, CancellationToken cancellationToken)
     {
         var jobs = new List<QueueJob>();
+        string? warning;
         do
         {
             JobPage page = await SearchJobsAsync(text, after, limit - jobs.Count, cancellationToken).ConfigureAwait(false);
             jobs.AddRange(page.Jobs);
-            after = page.Next;
+            (after, warning) = (page.Next, page.Warning);
         }
         while (after is not null && jobs.Count < limit && --requestsMax > 0);
 
-        return new JobPage { Jobs = jobs, Next = after };
+        return new JobPage { Jobs = jobs, Next = after, Warning = warning };
     }
 
     private static string ToQuery(JobFilter filter)

@@ -41,7 +41,7 @@ internal static class WorkFindings
     /// <summary>Returns null for a single job, whose error says more, and while the causes are unknown.</summary>
     private static string? NameCauses(WorkProblem problem) => problem is { Count: > 1, Causes: [_, ..] causes }
         ? $"; {(causes.Count == 1 ? "cause" : "causes")}: {string.Join("; ", causes)}"
-            + (problem.Count - causes.Sum(cause => cause.Count) is > 0 and var rest ? $"; and {rest} more" : "")
+            + (problem.Count - causes.Sum(cause => cause.Count) is > 0 and var rest ? $"; {rest} other {(rest == 1 ? "job" : "jobs")}" : "")
         : null;
 
     private static ClusterFinding? Describe(WorkProblem problem, IClusterAdvice advice) => problem.Kind switch

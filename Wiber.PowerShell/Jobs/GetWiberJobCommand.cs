@@ -260,6 +260,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
         {
             string? after = page?.Next;
             page = Await(token => connection.Client.SearchJobsAsync(Search!, after, WiberClient.JobsPerRequest, token));
+            AdviseOnce(page.Warning);
             foreach (QueueJob job in page.Jobs.Where(job => queues.IsMatch(job.Queue)).TakeWhile(_ => _count != First))
             {
                 Write(connection, job);
@@ -280,6 +281,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
             foreach (WiberJobState? state in isEither ? [null] : states)
             {
                 JobCauseList list = Await(token => connection.Client.GetJobCausesAsync(queue, ToFilter(state), token));
+                AdviseOnce(list.Warning);
                 causes.AddRange(list.Causes.Where(cause => queue is not null || pattern.IsMatch(cause.Queue))
                     .Select(cause => new WiberJobCause(cause, list.Filter, connection.ConfigOrAddresses)));
                 if (list.Count - list.Causes.Sum(cause => cause.Count) is > 0 and var rest)

@@ -93,16 +93,18 @@ public abstract class RunCommand : JobCommand
             return;
         }
 
-        long count = 0;
+        (long count, long unchanged) = (0, 0);
         foreach (IReadOnlyList<QueueJob> page in
             Enumerate(token => connection.Client.ListJobsAsync(cause.Queue, cause.Filter, long.MaxValue, token)).Where(
                 page => page.Count > 0))
         {
             Progress($"{Operation} jobs", $"{count} of {cause.Jobs}", (int)Math.Min(100, 100 * count / cause.Jobs));
-            Apply(connection, CreateControl(connection, cause.Queue), [.. page.Select(job => job.ToRange())]);
-            count += page.Count;
+            JobControl control = CreateControl(connection, cause.Queue);
+            Apply(connection, control, [.. page.Select(job => job.ToRange())]);
+            (count, unchanged) = (count + page.Count, unchanged + control.Errors.Count);
         }
 
+        Say($"{(this is StopWiberJobCommand ? "Cancelled" : "Retried")} {count - unchanged} of {jobs} in queue {cause.Queue}: {cause.Text}");
         if (count < cause.Jobs)
         {
             WriteWarning($"{cause.Jobs - count} of the {jobs} changed after they were counted, and were skipped.");

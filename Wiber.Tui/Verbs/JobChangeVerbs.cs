@@ -100,6 +100,9 @@ internal static class JobChangeVerbs
         var printer = new JobPrinter(context, needsQueue: queue is null) { TerminalRowsMax = JobsVerb.TableRows };
         (ErrorList errors, ErrorList finished) = (new(), new());
         long matchCount = 0;
+
+        // The jobs of a cause are alike, so their rows would only hide the result.
+        bool showsOnlyCount = total is not null && context.Streams.IsOutputTerminal && !context.IsJson;
         try
         {
             using var progress = new ProgressLine(context.Streams) { IsHidden = printer.IsVisible };
@@ -124,7 +127,12 @@ internal static class JobChangeVerbs
         finally
         {
             // The jobs of earlier pages stay changed after a failure.
-            if (matchCount > 0)
+            if (matchCount > 0 && showsOnlyCount)
+            {
+                context.Output.WriteLine($"{effect} {printer.Count} {(printer.Count == 1 ? "job" : "jobs")}");
+                context.Output.Flush();
+            }
+            else if (matchCount > 0)
             {
                 printer.Finish();
             }
@@ -139,7 +147,7 @@ internal static class JobChangeVerbs
 
             context.Error.WriteLine(await selection.DescribeNoMatchAsync(client, context, queue));
         }
-        else if (printer.IsTruncated)
+        else if (printer.IsTruncated && !showsOnlyCount)
         {
             context.Error.WriteLine($"wiber: {effect} {printer.Count} jobs; these are the first {JobsVerb.TableRows}");
         }

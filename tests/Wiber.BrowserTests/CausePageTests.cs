@@ -129,6 +129,22 @@ public sealed class CausePageTests(DashboardFixture fixture) : DashboardTests(fi
     }
 
     [BrowserFact]
+    public async Task An_error_cannot_reverse_its_text_and_a_missing_right_is_not_called_outdated()
+    {
+        await Client.CreateQueueAsync("files", new QueuePolicy { Attempts = 1 });
+        await Client.StartJobsAsync("files", [OutgoingMessage.Text("x")]);
+        await DeadJobs.EndAsync(Client, "files", 1, _ => "no \u202Etxt.exe");
+
+        IPage page = await Browser.OpenAsync("queues/files?state=dead");
+
+        await Expect(page.Locator(".cause-text, .job-error")).ToHaveTextAsync([@"no \u202etxt.exe", @"no \u202etxt.exe"]);
+        await page.RouteAsync("**/live/groups/files/jobs*", route => route.FulfillAsync(
+            new() { Status = 403, ContentType = "application/problem+json", Body = """{"code":"forbidden","detail":"no role"}""" }));
+        await page.GetByText("Not permitted: no role").WaitForAsync();
+        await Client.DeleteGroupAsync("files");
+    }
+
+    [BrowserFact]
     public async Task A_job_is_started_from_its_queue_and_found_by_a_part_of_its_id()
     {
         await Client.CreateQueueAsync("letters");

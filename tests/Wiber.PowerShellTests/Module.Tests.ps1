@@ -38,6 +38,7 @@ Describe 'The module' {
     It 'accepts every abbreviation of a released parameter' {
         Import-Module $path
         $released = (Get-Content (Join-Path $PSScriptRoot '..' 'Wiber.UnitTests' 'Released' 'module.txt')) -match '^\w+-Wiber\w+ -\w+$'
+        $common = @([Management.Automation.Cmdlet]::CommonParameters) + @([Management.Automation.Cmdlet]::OptionalCommonParameters)
         $broken = foreach ($group in $released | Group-Object { $_.Split(' ')[0] }) {
             $cmdlet = Get-Command $group.Name
             $names = @($group.Group; @($cmdlet.Parameters.Keys) -eq 'PipelineObject') -replace '.* -'
@@ -48,7 +49,10 @@ Describe 'The module' {
                     $prefix = $name.Substring(0, $length)
                     if ($others -like "$prefix*") { continue }
                     $bound = try { $cmdlet.ResolveParameter($prefix).Name } catch { $null }
-                    if ($bound -ne $parameter.Name) { "$cmdlet -$prefix" }
+
+                    # A whole alias of a common parameter, such as -wa, has always taken precedence.
+                    $isCommon = $bound -in $common -and $prefix -in $cmdlet.Parameters[$bound].Aliases
+                    if ($bound -ne $parameter.Name -and -not $isCommon) { "$cmdlet -$prefix" }
                 }
             }
         }

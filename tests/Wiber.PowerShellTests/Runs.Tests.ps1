@@ -57,6 +57,7 @@ Describe 'A run' {
         ($causes[0] | Restart-WiberJob -PassThru).State | Should -Be Waiting, Waiting, Waiting
         @(Get-WiberJob $rows -ErrorText account).Count | Should -Be 1
         (Get-WiberJob -Search 'DATABASE is').Id | Should -Be night/c1, night/c2
+        "$($dead | Stop-WiberJob -Confirm:$false 6>&1)" | Should -Be "Cancelled 2 of 2 jobs in queue ${rows}: the database is offline"
     }
 
     It 'fails its parent if two rows have one ID, after it has started the others' {

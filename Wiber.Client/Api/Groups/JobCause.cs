@@ -75,6 +75,10 @@ public sealed class JobCauseList
     [JsonIgnore]
     public JobFilter Filter { get; internal set; }
 
+    /// <summary>Gets a notice that the count omits queues that the caller sees but may not read, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Warning { get; init; }
+
     /// <summary>The ID of the selected run. A schedule's name could select a newer run in the next request.</summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

@@ -167,6 +167,10 @@ public sealed class JobPage
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public RunSummary? Run { get; init; }
 
+    /// <summary>Gets a notice that a search omits queues that the caller sees but may not read, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Warning { get; init; }
+
     /// <summary>The outputs of those jobs that have one, or null if they were not requested.</summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

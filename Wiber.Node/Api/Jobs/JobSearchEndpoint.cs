@@ -38,9 +38,13 @@ internal sealed class JobSearchEndpoint(
         string text =
             JobQuery.ParseText(request, "text") ?? throw new ProblemException(GroupProblems.Invalid("specify \"text\""));
         (QueueCursor first, int limit) = (QueueCursor.Parse(Query.Text(request, "after")), JobQuery.ParseLimit(request));
-        JobPage page = await ScanAsync(
-            context, caller => new JobSearch(broker, caller, text, limit).Run(
-                [.. ListQueues(caller).Select(queue => Open(caller, queue))], first));
+        JobPage page = await ScanAsync(context, caller =>
+        {
+            string? warning = CheckRights(caller);
+            JobPage found =
+                new JobSearch(broker, caller, text, limit).Run([.. ListQueues(caller).Select(queue => Open(caller, queue))], first);
+            return new JobPage { Jobs = found.Jobs, Next = found.Next, Warning = warning };
+        });
         await context.Response.WriteAsJsonAsync(
             page, WiberJsonContext.Default.JobPage, cancellationToken: context.RequestAborted);
     }
@@ -57,9 +61,35 @@ internal sealed class JobSearchEndpoint(
     private IEnumerable<string> ListQueues(Caller caller) =>
         broker.Jobs.ListQueues().Where(queue => caller.May(ClientAction.DescribeGroup, queue)).Order(StringComparer.Ordinal);
 
+    /// <summary>Returns a warning if the caller sees queues whose jobs it may not read, so that the result does not look complete.</summary>
+    /// <exception cref="ProblemException">The caller may read the jobs of none of them.</exception>
+    private string? CheckRights(Caller caller)
+    {
+        (int count, string? denied, bool mayReadAny) = (0, null, false);
+        foreach (string queue in caller.Grant is null ? [] : ListQueues(caller))
+        {
+            string[] topics = broker.Jobs.TryFindJobs(queue, jobs => jobs.ListTopics(), out var numbers)
+                ? [.. numbers.Select(broker.FindTopicName).OfType<string>()] : [];
+            mayReadAny |= topics.Any(each => caller.May(ClientAction.ReadTopic, each));
+            if (Array.Find(topics, each => caller.May(ClientAction.DescribeTopic, each) && !caller.May(ClientAction.ReadTopic, each))
+                is { } topic)
+            {
+                (count, denied) = (count + 1, denied ?? topic);
+            }
+        }
+
+        if (denied is not null && !mayReadAny)
+        {
+            caller.Require(ClientAction.ReadTopic, denied);
+        }
+
+        return count == 0 ? null : $"the jobs of {(count == 1 ? "1 queue" : $"{count} queues")} are omitted, because this token may not read them";
+    }
+
     private JobCauseList CountCauses(HttpRequest request, Caller caller)
     {
         string? only = Query.Text(request, "queue");
+        string? warning = only is null ? CheckRights(caller) : null;
         if (only is not null)
         {
             caller.Require(ClientAction.DescribeGroup, only);
@@ -96,8 +126,10 @@ internal sealed class JobSearchEndpoint(
             readBytes += reader.ReadBytes;
         }
 
-        return new JobCauseList { Causes = JobCause.Sort(causes), Count = causes.Sum(cause => cause.Count), Run =
-            query.Run, Next = next };
+        return new JobCauseList
+        {
+            Causes = JobCause.Sort(causes), Count = causes.Sum(cause => cause.Count), Run = query.Run, Next = next, Warning = warning,
+        };
     }
 
     /// <summary>The clock of a follower can be behind the leader's.</summary>

@@ -25,9 +25,8 @@ internal static class JobEffects
         if (load.Wanted is { } text)
         {
             JobPage found = await client.SearchJobPagesAsync(text, load.After, PageSize, RequestsMax, cancellationToken);
-            return new MonitorEvent.JobsLoaded(
-                load.Request, null, new JobPage { Jobs =
-                    [.. found.Jobs.Where(job => JobsPage.Contains(job, null, load.Text))], Next = found.Next });
+            QueueJob[] matches = [.. found.Jobs.Where(job => JobsPage.Contains(job, null, load.Text))];
+            return new MonitorEvent.JobsLoaded(load.Request, null, new JobPage { Jobs = matches, Next = found.Next, Warning = found.Warning });
         }
 
         GroupDescription? queue = load.Queue is null ? null : await client.GetGroupAsync(load.Queue, cancellationToken);

@@ -23,7 +23,8 @@ internal static class PageSummary
             JobsPage { Loaded.Run: { } run } => [$"{run.State} after {ShortText.Of(run.Measure(now))}: {run}"],
             _ => [],
         };
-        Cell[] omission = page is FoldedPage { Omission: { } text } ? [new Cell(text, Tone.Faint)] : [];
+        string? omitted = (page as FoldedPage)?.Omission ?? (page as CausesPage)?.Loaded.Warning ?? (page as JobsPage)?.Loaded.Warning;
+        Cell[] omission = omitted is null ? [] : [new Cell(omitted, Tone.Faint)];
         Cell[] chart = page is JobsPage jobs ? HistoryText.ToChart(jobs.History) : [];
         return [.. staleness, .. lines.Select(line => new Cell(line)), .. chart, .. omission];
     }

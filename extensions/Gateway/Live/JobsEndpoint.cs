@@ -39,7 +39,7 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
         JobCause[] shown =
             [.. list.Causes.Take(CausesMax).Select(cause => cause with { Text = JobError.Summarize(cause.Text), Error = null })];
         await JsonAnswer.WriteAsync(
-            context, new CausesView(shown, list.Causes.Count, list.Count, list.Filter.AsOf, list.Filter.Run),
+            context, new CausesView(shown, list.Causes.Count, list.Count, list.Filter.AsOf, list.Filter.Run, list.Warning),
                 GatewayJsonContext.Default.CausesView);
     }
 
@@ -52,7 +52,8 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
         JobPage page =
             await gateway.Client.SearchJobPagesAsync(text, query["after"], PageSize, SearchRequestsMax, context.RequestAborted);
         await JsonAnswer.WriteAsync(
-            context, new JobViewPage(JobView.Of(page.Jobs, queue: null), page.Next), GatewayJsonContext.Default.JobViewPage);
+            context, new JobViewPage(JobView.Of(page.Jobs, queue: null), page.Next, Warning: page.Warning),
+            GatewayJsonContext.Default.JobViewPage);
     }
 
     /// <summary><c>GET /live/groups/{group}/jobs</c>, with the filters of the node's route.</summary>
@@ -131,10 +132,10 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
 }
 
 /// <inheritdoc cref="JobCauseList"/>
-internal sealed record CausesView(IReadOnlyList<JobCause> Causes, int CauseCount, long Count, long? AsOf, string? Run);
+internal sealed record CausesView(IReadOnlyList<JobCause> Causes, int CauseCount, long Count, long? AsOf, string? Run, string? Warning);
 
 /// <inheritdoc cref="JobPage"/>
-internal sealed record JobViewPage(IReadOnlyList<JobView> Jobs, string? Next, RunSummary? Run = null);
+internal sealed record JobViewPage(IReadOnlyList<JobView> Jobs, string? Next, RunSummary? Run = null, string? Warning = null);
 
 /// <summary>The text is null if the job has no output.</summary>
 internal sealed record OutputView(string? Text, bool Truncated);

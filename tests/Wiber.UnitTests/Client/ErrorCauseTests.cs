@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Diagnostics;
 
 namespace Wiber.UnitTests.Client;
 
@@ -61,6 +63,17 @@ public sealed class ErrorCauseTests
         string merged = new ErrorPattern($"{wording} 1").Merge(new ErrorPattern($"{wording} 2")).Text;
 
         Assert.Equal($"{wording} …", merged);
+    }
+
+    [Fact]
+    public void A_problem_counts_the_rest_as_jobs_and_not_as_causes()
+    {
+        JobCause cause = new() { Id = "a", Queue = "q", Text = "offline", Count = 7 };
+
+        ClusterFinding? finding =
+            WorkFindings.Of(new WorkProblem { Kind = WorkProblem.DeadJobs, Name = "q", Count = 12, Causes = [cause] }, new ConsoleAdvice());
+
+        Assert.EndsWith("cause: 7 × offline; 5 other jobs", finding?.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -62,6 +62,22 @@ public sealed class RunCommandTests(GuardedNode node) : IClassFixture<GuardedNod
     }
 
     [Fact]
+    public async Task A_terminal_shows_only_the_count_of_a_retried_cause_and_a_monitor_gets_no_empty_list()
+    {
+        await DeadJobs.CreateAsync(_admin.Client, "orders", 20);
+
+        ConsoleRun retried = await RunCliAsync(ApiRole.Admin, "jobs retry orders --error offline --yes", isTerminal: true);
+
+        Assert.Equal("retried 12 jobs", retried.Output.Trim());
+        foreach (string line in (string[])["jobs --by-error", "jobs --search c1"])
+        {
+            ConsoleRun rejected = await RunCliAsync(ApiRole.Monitor, line);
+            Assert.NotEqual(ExitCode.Done, rejected.ExitCode);
+            Assert.Contains("requires a token with the role read", rejected.Error, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
     public async Task A_history_in_a_terminal_shows_the_jobs_that_died_after_they_are_cancelled()
     {
         string queue = await _admin.CreateQueueAsync();
@@ -91,14 +107,14 @@ public sealed class RunCommandTests(GuardedNode node) : IClassFixture<GuardedNod
         Assert.Contains("this token may not read its topic", history.Error, StringComparison.Ordinal);
     }
 
-    private async Task<ConsoleRun> RunCliAsync(ApiRole role, string line)
+    private async Task<ConsoleRun> RunCliAsync(ApiRole role, string line, bool isTerminal = false)
     {
         string token = Path.GetTempFileName();
         try
         {
             await File.WriteAllTextAsync(token, node.TokenOf(role));
-            return await ConsoleRun.OfAsync(
-                [.. line.Split(' '), "--config", $"{node.Http.BaseAddress}", "--token-file", token], "", CancellationToken.None);
+            string[] args = [.. line.Split(' '), "--config", $"{node.Http.BaseAddress}", "--token-file", token];
+            return await (isTerminal ? ConsoleRun.InTerminalAsync(args) : ConsoleRun.OfAsync(args, "", CancellationToken.None));
         }
         finally
         {

@@ -166,6 +166,14 @@ public sealed class JobCauseTests(GuardedNode node) : IClassFixture<GuardedNode>
             "forbidden", (await Assert.ThrowsAsync<WiberApiException>(() => shop.Client.GetJobCausesAsync("bank-pay"))).Code);
         Assert.Equal(
             "forbidden", (await Assert.ThrowsAsync<WiberApiException>(() => monitor.Client.GetJobCausesAsync("shop-pay"))).Code);
+        Assert.Equal("forbidden", (await Assert.ThrowsAsync<WiberApiException>(() => monitor.Client.GetJobCausesAsync(null))).Code);
+        Assert.Equal("forbidden", (await Assert.ThrowsAsync<WiberApiException>(() => monitor.Client.SearchJobsAsync("x"))).Code);
+        Assert.Null((await shop.Client.GetJobCausesAsync(null)).Warning);
+        using var watcher = new RunBench(node.Http.BaseAddress!, await node.AddTokenAsync("watcher", ApiRole.Read, new TokenRights(
+            [.. TokenRights.Of(ApiRole.Read, ["shop-*"], ["shop-*"]).Rules, .. TokenRights.Of(ApiRole.Monitor, ["bank-*"], ["bank-*"]).Rules])));
+        const string Omitted = "the jobs of 1 queue are omitted, because this token may not read them";
+        Assert.Equal(Omitted, (await watcher.Client.GetJobCausesAsync(null)).Warning);
+        Assert.Equal(Omitted, (await watcher.Client.SearchJobsAsync("secret")).Warning);
         foreach (string path in (string[])["/v1/jobs/causes", "/v1/jobs/search?text=secret", "/v1/status"])
         {
             await TestCluster.WaitUntilAsync(

@@ -9,6 +9,14 @@ export class ApiError extends Error {
 }
 
 /**
+ * Says why a view cannot be refreshed. Waiting does not help a token that lacks the right.
+ * @param {Error & { code?: string }} error
+ */
+export function describeRefresh(error) {
+  return `${error.code === 'forbidden' ? 'Not permitted' : 'Not current'}: ${error.message}`;
+}
+
+/**
  * @param {string} path
  * @param {AbortSignal} [signal]
  * @param {(text: string) => any} [read] makes the answer of its text, where JSON.parse would lose something

@@ -12,6 +12,14 @@ export function s(tag, props, ...children) {
   return fill(document.createElementNS(svgNamespace, tag), props, children);
 }
 
+/**
+ * Escapes the characters that reorder text, with which an error or an ID could read as something else.
+ * @param {unknown} text
+ */
+function withoutOverrides(text) {
+  return String(text).replace(/[\u202a-\u202e\u2066-\u2069]/g, each => `\\u${each.charCodeAt(0).toString(16)}`);
+}
+
 function fill(element, props, children) {
   for (const [name, value] of Object.entries(props ?? {})) {
     if (value === null || value === undefined || value === false) {
@@ -23,7 +31,7 @@ function fill(element, props, children) {
         element.addEventListener(event, listener);
       }
     } else if (name === 'text') {
-      element.textContent = value;
+      element.textContent = withoutOverrides(value);
     } else if (name === 'data') {
       Object.assign(element.dataset, value);
     } else if (name === 'value' || name === 'checked' || name === 'disabled') {
@@ -39,7 +47,7 @@ function fill(element, props, children) {
 
 /** Sets text only where it differs, so that selections and screen readers are left in peace. */
 export function setText(element, text) {
-  const next = String(text ?? '');
+  const next = withoutOverrides(text ?? '');
   if (element.textContent !== next) {
     element.textContent = next;
   }

@@ -1,7 +1,7 @@
 // Everything about one message, and what can be done with it.
 
 import { visit } from '../core/address.js';
-import { get, path, query, remove } from '../core/api.js';
+import { describeRefresh, get, path, query, remove } from '../core/api.js';
 import { commandButton, copyText } from '../core/commands.js';
 import { h, setHidden, setText } from '../core/dom.js';
 import { confirm, openDialog, perform, toast } from '../core/dialog.js';
@@ -37,7 +37,7 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
 
   // A message never changes, but it can be deleted or expire while it is open.
   const presence = new Poll(signal => read(1, signal), () => setHidden(staleness, true), error => {
-    setText(staleness, `Not current: ${error.message}`);
+    setText(staleness, describeRefresh(error));
     setHidden(staleness, known.payload === undefined);
   }, presencePauseMs);
   const button = (text, click, props = { class: 'plain' }) => h('button', { type: 'button', text, on: { click }, ...props });

@@ -1,7 +1,7 @@
 // The failed jobs of a queue or a run by cause. The address of a cause lists its jobs: #queues/import?state=dead&cause=ID.
 
 import { addressOf } from '../core/address.js';
-import { get, query } from '../core/api.js';
+import { describeRefresh, get, query } from '../core/api.js';
 import { commandButton } from '../core/commands.js';
 import { button } from '../core/controls.js';
 import { h, keyed, setClass, setHidden, setText } from '../core/dom.js';
@@ -15,7 +15,7 @@ import { jobAddress } from './states.js';
 /**
  * @typedef {{ id: string, queue: string, text: string, location?: string, count: number, firstFailedAt?: string, lastFailedAt?: string,
  *   job: string, error: string, asOf: number }} Cause
- * @typedef {{ causes: Cause[], causeCount: number, count: number, asOf: number, run: string | null }} Counted
+ * @typedef {{ causes: Cause[], causeCount: number, count: number, asOf: number, run: string | null, warning?: string | null }} Counted
  */
 
 /** @type {Counted} */
@@ -40,7 +40,7 @@ export function causesPanel(changed) {
   const frame = panel({ title: 'Causes', tools, fold: 'Actions' }, list, status);
   const poll = new Poll(signal => get(`/live/causes${query(filter)}`, signal), show, error => {
     setClass(status, 'bad');
-    setText(status, `Not current: ${error.message}`);
+    setText(status, describeRefresh(error));
   }, undefined, { isCostly: true });
   frame.ready();
   setHidden(frame.element, true);
@@ -55,7 +55,7 @@ export function causesPanel(changed) {
     setText(frame.heading, `${plural(counted.count, `${filter.state || 'failed'} job`)}, ${plural(counted.causeCount, 'cause')}`);
     setClass(status, 'hint');
     setText(status, rest > 0
-      ? `${plural(rest, 'more job has', 'more jobs have')} other causes. Narrow the list with the field Error.` : '');
+      ? `${plural(rest, 'more job has', 'more jobs have')} other causes. Narrow the list with the field Error.` : counted.warning);
 
     // Above the jobs of one cause, "all" would be taken for those.
     forAll.forEach(each => setHidden(each, current !== ''));

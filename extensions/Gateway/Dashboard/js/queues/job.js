@@ -1,7 +1,7 @@
 // One job: its row in the list, and its details.
 
 import { addressOf } from '../core/address.js';
-import { post } from '../core/api.js';
+import { describeRefresh, post } from '../core/api.js';
 import { copyText } from '../core/commands.js';
 import { button } from '../core/controls.js';
 import { openDialog } from '../core/dialog.js';
@@ -111,7 +111,7 @@ export function showDetails(job, act) {
   }
 
   const poll = new Poll(signal => post('/live/job', referenceOf(job), signal), view => show(jobOf(view)), failure => {
-    setText(staleness, `Not current: ${failure.message}`);
+    setText(staleness, describeRefresh(failure));
     setHidden(staleness, false);
   });
   show(job);

@@ -2,7 +2,7 @@
 // #queues/render?job=NAME opens one job.
 
 import { note } from '../core/address.js';
-import { get, path, query } from '../core/api.js';
+import { describeRefresh, get, path, query } from '../core/api.js';
 import { commandButton } from '../core/commands.js';
 import { button } from '../core/controls.js';
 import { confirm, perform } from '../core/dialog.js';
@@ -18,7 +18,7 @@ import { jobOf, jobRow, jobTitles, referenceOf, showDetails } from './job.js';
 
 /**
  * @typedef {import('./job.js').Job} Job
- * @typedef {{ jobs: Job[], next?: string | null, run?: import('./states.js').RunSummary }} JobPage
+ * @typedef {{ jobs: Job[], next?: string | null, warning?: string | null, run?: import('./states.js').RunSummary }} JobPage
  */
 
 const states = ['waiting', 'running', 'cancelling', 'retrying', 'postponed', 'dead', 'cancelled', 'expired', 'done'];
@@ -71,7 +71,7 @@ export function jobsPanel(changed, { showRun, isSearch = false } = {}) {
   const frame = panel({ title: 'Jobs', className: 'job-panel', tools, fold: 'Options' },
     isSearch ? null : h('div', { class: 'filter foldable' }, field('State', state), ...searches, anyCause),
     table, h('div', { class: 'pages' }, first, next, status));
-  const poll = new Poll(signal => read(queue, view, signal), take, failure => say('bad', `Not current: ${failure.message}`), undefined,
+  const poll = new Poll(signal => read(queue, view, signal), take, failure => say('bad', describeRefresh(failure)), undefined,
     { isCostly: isSearch });
   const causes = causesPanel(refresh);
   frame.ready();
@@ -128,9 +128,10 @@ export function jobsPanel(changed, { showRun, isSearch = false } = {}) {
     setAvailable(first, view.after !== '');
     setAvailable(next, Boolean(page.next));
     const unsearched = isSearch && page.next ? '. Not every job has been searched yet; the next page continues.' : '';
-    say('hint', page.jobs.length > 0 ? `${count(chosen)} of ${plural(page.jobs.length, 'job')} selected${unsearched}`
+    const omitted = page.warning ? ` (${page.warning})` : '';
+    say('hint', (page.jobs.length > 0 ? `${count(chosen)} of ${plural(page.jobs.length, 'job')} selected${unsearched}`
       : page.next ? 'No job matches so far. The next page continues the search.'
-        : query(view) === '' ? 'No job is unfinished. Select a count above to list finished jobs.' : 'No job matches.');
+        : query(view) === '' ? 'No job is unfinished. Select a count above to list finished jobs.' : 'No job matches.') + omitted);
   }
 
   /**
