@@ -4,7 +4,6 @@ using System.Text.Json;
 using System.Xml;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -116,13 +115,13 @@ public sealed class ReceiveWiberJobCommand : JobCommand
                 {
                     if (last is null && jobs.Length > 1)
                     {
-                        Show($"[job {JobNames.Of(page.Job)}]");
+                        Say($"[job {JobNames.Of(page.Job)}]");
                     }
 
                     last = page.Job;
                     foreach (JobLine line in page.Lines)
                     {
-                        Show(line.ToString());
+                        Say(line.ToString());
                     }
                 }
 
@@ -135,8 +134,6 @@ public sealed class ReceiveWiberJobCommand : JobCommand
         }
 
         return ended;
-
-        void Show(string text) => WriteInformation(new HostInformationMessage { Message = TerminalText.EscapeLines(text) }, ["PSHOST"]);
     }
 
     private void WriteJob(QueueJob state, WiberJob job, JobOutput? output)

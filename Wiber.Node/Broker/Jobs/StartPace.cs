@@ -39,12 +39,13 @@ internal readonly record struct StartPace(JobRate Rate, long LastUs)
     public bool IsReached(Timestamp now) => Rate.IsLimit && now.Us < Next.Us + CatchUpUs;
 
     /// <summary>Whether jobs that were leased earlier could all start at once without breaking the limit.</summary>
-    public bool Absorbs(long count) => !Rate.IsLimit || SpanOf(count) <= CatchUpUs;
+    public bool Absorbs(long count) => SpanOf(count) <= CatchUpUs;
 
     /// <summary>Only whole slots are caught up, so that a low limit such as 5/s is never exceeded in any second.</summary>
     private long FindSlot(Timestamp now) => Math.Max(Next.Us, now.Us - SpanOf(CatchUpUs * Rate.Count / PeriodUs));
 
     /// <summary>Rounds up, and saturates at a thousand years.</summary>
-    private long SpanOf(long count) =>
-        (long)Int128.Min((((Int128)count * PeriodUs) + Rate.Count - 1) / Rate.Count, 365_000 * TimeSpan.MicrosecondsPerDay);
+    private long SpanOf(long count) => !Rate.IsLimit
+        ? 0
+        : (long)Int128.Min((((Int128)count * PeriodUs) + Rate.Count - 1) / Rate.Count, 365_000 * TimeSpan.MicrosecondsPerDay);
 }

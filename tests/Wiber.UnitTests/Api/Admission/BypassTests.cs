@@ -29,7 +29,7 @@ public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
 
     [Fact]
     public void Only_these_classes_act_without_a_token() => Assert.Equal(
-        ["DelayedMessages", "GroupCoordinator", "MemberChanges", "PeerTokensEndpoint", "ProducerIds", "RestoreLogin"],
+        ["DeadCauseScan", "DelayedMessages", "GroupCoordinator", "MemberChanges", "PeerTokensEndpoint", "ProducerIds", "RestoreLogin"],
         FindCallersInApi(method => method.DeclaringType.Name == nameof(Caller) && method.Name == $"get_{nameof(Caller.Cluster)}"));
 
     [Fact]
