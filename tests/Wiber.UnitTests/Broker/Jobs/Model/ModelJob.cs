@@ -82,6 +82,9 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
     /// <summary>Whether its message was deleted before the queue read it. The queue counts it as waiting until it reads that far.</summary>
     public bool WasDeletedUnread { get; set; }
 
+    /// <summary>Whether its delay ended under a deadline. The queue then keeps that time, even before it has read the job.</summary>
+    public bool WokeUnderDeadline { get; set; }
+
     /// <summary>Whether its message was older than the retention when retention ran.</summary>
     public bool IsPastRetention { get; set; }
 

@@ -14,7 +14,8 @@ internal sealed partial class ModelQueue
         job.Removal = removal;
         if (job is { Worker: null, IsUnfinished: true })
         {
-            job.WasDeletedUnread = removal == Removal.Deleted && job is { IsDelayed: false, Change: null } && !isRead(job.Position);
+            job.WasDeletedUnread = removal == Removal.Deleted
+                && job is { IsDelayed: false, Change: null, WokeUnderDeadline: false } && !isRead(job.Position);
             EndWithoutMessage(job);
         }
     }

@@ -112,6 +112,7 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
         foreach (ModelJob job in Current.Where(job => job.IsDelayed && job.Due.LatestUs <= nowUs)
             .OrderBy(job => job.Due.LatestUs).Take(max).ToArray())
         {
+            job.WokeUnderDeadline = Policy.StartWithinMs > 0;
             Enqueue(job);
         }
     }
