@@ -17,7 +17,7 @@ internal sealed class ModelDeadlines(ModelWorld world, ModelFamilies families)
         world.Note($"a leader watches for {seconds} s");
         ModelJob[] doomed = Model is { Policy: { StartWithinMs: > 0, StartsEveryMs: 0 }, IsPaused: false, RunningCount: 0 }
             && seconds * 1_000 >= Model.Policy.StartWithinMs
-                ? [.. Model.Current.Where(job => Model.CanRun(job) && job.Removal is null && !job.First.IsFollowUp)]
+                ? [.. Model.Current.Where(job => Model.CanRun(job) && job.Removal is null && !job.First.IsFollowUp && !IsUnreadDelay(job))]
                 : [];
         var leader = new ModelLeader(world.Node) { Applied = Follow };
         leader.Run(afterMs: 0);
@@ -29,6 +29,9 @@ internal sealed class ModelDeadlines(ModelWorld world, ModelFamilies families)
 
         Assert.All(doomed, job => Assert.False(job.IsUnfinished, $"{job} has missed its deadline"));
     }
+
+    /// <summary>The queue learns of a replayed job's delay only when it reads the job, so its deadline starts then.</summary>
+    private static bool IsUnreadDelay(ModelJob job) => job is { Turn: null, HeaderDueUs: not null, WokeUnderDeadline: false };
 
     private void Follow(EnforceDeadline? command, ApplyOutcome outcome)
     {

@@ -98,7 +98,7 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
             }
 
             Assert.True(FindBlocker(job, other => other.Turn is null) is null, $"{job} was read before an earlier job with its key");
-            job.Turn = ++_lastTurn;
+            (job.Turn, job.WokeUnderDeadline) = (++_lastTurn, false);
         }
     }
 
@@ -112,8 +112,8 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
         foreach (ModelJob job in Current.Where(job => job.IsDelayed && job.Due.LatestUs <= nowUs)
             .OrderBy(job => job.Due.LatestUs).Take(max).ToArray())
         {
-            job.WokeUnderDeadline = Policy.StartWithinMs > 0;
             Enqueue(job);
+            job.WokeUnderDeadline = Policy.StartWithinMs > 0 && !isRead(job.Position);
         }
     }
 
@@ -222,6 +222,7 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
         }
 
         Set(job, JobStatus.Waiting);
+        job.WokeUnderDeadline = false;
         (job.Turn, job.EndedUs, job.IsSkipped) = (isRead(job.Position) ? ++_lastTurn : null, null, false);
         if (job is { Turn: not null, First.MustWait: true })
         {
