@@ -53,7 +53,7 @@ internal sealed class GroupMirror(MirrorContext context)
                 : $"group {group.Group} is paused on the target but not on the source; resume it there when you move its consumers");
         }
 
-        if (StartLimits.Applies(group, onTarget))
+        if (StartLimits.Applies(group))
         {
             return;
         }
@@ -113,7 +113,7 @@ internal sealed class GroupMirror(MirrorContext context)
             (GroupDescription source, GroupDescription? target) = idle.Find(each => each.Source.Group == group.Key);
             bool hasMoved = group.Any(offset => target?.Partitions.Any(
                 each => (each.Topic, each.Partition) == (offset.Topic, offset.Partition) && each.Offset >= offset.Offset) != true);
-            if (await (StartLimits.Applies(source, target)
+            if (await (StartLimits.Applies(source)
                 ? StartLimits.CopyAsync(source, target, hasMoved, CommitAsync, cancellationToken)
                 : CommitAsync()).ConfigureAwait(false))
             {

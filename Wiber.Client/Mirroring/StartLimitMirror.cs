@@ -8,13 +8,12 @@ namespace Wiber.Client.Mirroring;
 /// </summary>
 internal sealed class StartLimitMirror(MirrorContext context, PatientCalls calls)
 {
-    /// <summary>Whether the target is a Wiber cluster, and the queue has a policy that must move with it, or its copy still has one.</summary>
-    public bool Applies(GroupDescription source, GroupDescription? target) =>
-        !context.Target.IsKafka && source.Jobs?.Policy is not null && (HasLimits(source) || HasLimits(target));
+    /// <summary>Whether the target is a Wiber cluster, and the queue has a policy that must move with it.</summary>
+    public bool Applies(GroupDescription source) => !context.Target.IsKafka && LimitsOf(source) is not (null, null);
 
     /// <summary>Returns a text if the target's queue has another rate limit or deadline; otherwise null.</summary>
     public string? FindDifference(GroupDescription source, GroupDescription? target) =>
-        Applies(source, target) && LimitsOf(source) != LimitsOf(target)
+        !context.Target.IsKafka && source.Jobs?.Policy is not null && LimitsOf(source) != LimitsOf(target)
             ? $"queue {source.Group} has another rate limit or deadline to start on the target; mirror the groups, or set it there"
             : null;
 
@@ -62,12 +61,8 @@ internal sealed class StartLimitMirror(MirrorContext context, PatientCalls calls
             context.Warn($"queue {queue} has a deadline to start, so it is paused on the target; resume it there when you move its workers");
         }
 
-        if (HasLimits(source))
-        {
-            await calls.RunAsync(() => client.DeclareQueueAsync(queue, CopyOf(source), runExisting: false, replace: false, token), token)
-                .ConfigureAwait(false);
-        }
-
+        await calls.RunAsync(() => client.DeclareQueueAsync(queue, CopyOf(source), runExisting: false, replace: false, token), token)
+            .ConfigureAwait(false);
         return true;
 
         async Task<bool> DeleteAsync()
@@ -76,8 +71,6 @@ internal sealed class StartLimitMirror(MirrorContext context, PatientCalls calls
             return true;
         }
     }
-
-    private static bool HasLimits(GroupDescription? queue) => LimitsOf(queue) is not (null, null);
 
     private static (string?, long?) LimitsOf(GroupDescription? queue) => (queue?.Jobs?.Policy?.RateLimit, queue?.Jobs?.Policy?.StartWithinMs);
 

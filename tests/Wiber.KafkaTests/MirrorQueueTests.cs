@@ -57,10 +57,23 @@ public sealed class MirrorQueueTests(MirrorClusters clusters)
         Assert.Contains(report.Warnings, warning => warning.Contains("paused on the target", StringComparison.Ordinal));
     }
 
-    [Theory]
-    [InlineData("30/m")]
-    [InlineData("0")]
-    public async Task A_changed_policy_stops_neither_the_offsets_nor_a_pause_on_the_target(string limit)
+    [Fact]
+    public async Task A_limit_that_only_the_target_has_is_kept_and_its_outdated_offsets_block_the_cutover()
+    {
+        string queue = await clusters.CreateTopicAsync("first", "second");
+        await A.CreateQueueAsync(queue, runExisting: true);
+        ClusterMirror mirror = await CopyAsync(clusters.SideA(), clusters.SideB(), queue);
+        await clusters.B.CreateQueueAsync(queue, new QueuePolicy { RateLimit = "30/m" }, runExisting: true);
+        await A.CancelJobsAsync(queue, [new JobRange { Topic = queue, Partition = 0, Offset = 0 }]);
+
+        Assert.DoesNotContain(queue, await mirror.CopyGroupsAsync());
+
+        Assert.True(await clusters.B.GetGroupAsync(queue) is { Jobs.Policy.RateLimit: "30/m" });
+        Assert.Contains((await CheckAsync(queue)).Reasons, reason => reason.Contains("would run again", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_changed_policy_stops_neither_the_offsets_nor_a_pause_on_the_target()
     {
         string queue = await clusters.CreateTopicAsync("first", "second");
         await A.CreateQueueAsync(queue, new QueuePolicy { RateLimit = "30/m" }, runExisting: true);
@@ -71,13 +84,13 @@ public sealed class MirrorQueueTests(MirrorClusters clusters)
         await mirror.CopyGroupsAsync();
         Assert.True(await clusters.B.GetGroupAsync(queue) is { Paused: true, Jobs.Policy.Attempts: 3 });
 
-        await A.AlterQueueAsync(queue, new QueuePolicy { Attempts = 4, RateLimit = limit });
+        await A.AlterQueueAsync(queue, new QueuePolicy { Attempts = 4, RateLimit = "10/m" });
         await A.CancelJobsAsync(queue, [new JobRange { Topic = queue, Partition = 0, Offset = 0 }]);
         Assert.Contains((await CheckAsync(queue)).Reasons, reason => reason.Contains("would run again", StringComparison.Ordinal));
         Assert.Contains(queue, await mirror.CopyGroupsAsync());
 
         GroupDescription copy = await clusters.B.GetGroupAsync(queue);
-        Assert.Equal((true, 1, limit), (copy.Paused, copy.Partitions[0].Offset, copy.Jobs?.Policy?.RateLimit ?? "0"));
+        Assert.Equal((true, 1, "10/m"), (copy.Paused, copy.Partitions[0].Offset, copy.Jobs?.Policy?.RateLimit));
         Assert.Empty((await CheckAsync(queue)).Reasons);
     }
 
