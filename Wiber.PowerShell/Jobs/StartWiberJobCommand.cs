@@ -160,7 +160,9 @@ public sealed class StartWiberJobCommand : ClusterCommand
             _lane = _lanes.Find(connection, Queue, partition: null, isQueue: true, _parent);
             _lastWrite = Stopwatch.GetTimestamp();
         }
-        else
+
+        // The node checks the queue with each start. But the commands before this one must not consume their input for a wrong name.
+        if (_lane is null || MyInvocation.ExpectingInput)
         {
             RequireQueue(Connect().Client);
         }
@@ -194,7 +196,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
         {
             Finish(lane.Batcher.FlushAsync(StopToken));
             WriteJobs(lane);
-            if (!_hasJob)
+            if (!_hasJob && !MyInvocation.ExpectingInput)
             {
                 RequireQueue(Connect().Client);
             }

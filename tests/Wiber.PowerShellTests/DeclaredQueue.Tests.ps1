@@ -58,6 +58,12 @@ Describe 'A declared queue' {
         Unregister-WiberHandler render -ErrorAction Stop
     }
 
+    It 'is required before a pipeline consumes its input' {
+        $consumed = [Collections.Generic.List[int]]::new()
+        { 1..3 | ForEach-Object { $consumed.Add($_); $_ } | Start-WiberJob "${queue}s" } | Should -Throw '*did you mean*'
+        $consumed | Should -BeNullOrEmpty
+    }
+
     It 'is suggested for a typo in <_>, which creates nothing' -ForEach @(
         'Register-WiberHandler $typo { }', 'Start-WiberJob $typo x', 'Set-WiberQueue $typo -Attempts 2 -MaxRunning 1'
         'New-WiberSchedule never "0 2 * * *" -Queue $typo'
