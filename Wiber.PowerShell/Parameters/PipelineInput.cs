@@ -60,13 +60,16 @@ internal sealed class PipelineInput
             return;
         }
 
-        if (input.BaseObject is not WiberJobCause
-            && input.TypeNames.FirstOrDefault()?.EndsWith(nameof(WiberJobCause), StringComparison.Ordinal) is true
-            && _cmdlet is JobCommand or GetWiberJobCommand)
+        if (input.TypeNames.FirstOrDefault()?.EndsWith(nameof(WiberJobCause), StringComparison.Ordinal) is true
+            && (input.BaseObject, _cmdlet) is not (WiberJobCause, GetWiberJobCommand))
         {
             // It would select its whole queue.
             throw CommandException.InvalidArgument(
-                "a copy of a cause does not keep which jobs were counted", "Select its jobs with Get-WiberJob -Cause.", input);
+                input.BaseObject is WiberJobCause
+                    ? "a cause selects only its jobs, and not their queue"
+                    : "a copy of a cause does not keep which jobs were counted",
+                "Select its jobs with Get-WiberJob -Cause.",
+                input);
         }
 
         Kind = KindOf(input);
