@@ -145,6 +145,10 @@ $sent = @{ Topic = $name; Offset = $count; Id = Select-Night order-1 0f8fad5b-d9
         New-Job invoice-for-customer-account-000123 cancelling $payload
         New-Job "$run/summary" postponed '' @{ Since = $two; WaitsFor = $run }
     )
+    'Get-WiberJob -State Dead -ByError'         = New-Copy Jobs.WiberJobCause @{
+        Jobs = $count; Queue = $queue; LastFailedAt = $two; Text = $error1 ?? 'no account'
+    }
+    'Get-WiberQueueHistory'                     = [Wiber.Client.Api.Groups.QueueHour] @{ Start = $two; Done = $count; Dead = Select-Night 0 2000 }
     'Get-WiberHandler'                          = 'problems', "queue $queue", "topic $name (billing)" | ForEach-Object {
         New-Copy Handlers.WiberHandler @{ Id = 1; Source = $_; State = 'Running'; Handled = $count; Failures = Select-Night 0 51; LastError = $error1 }
     }
