@@ -89,8 +89,8 @@ public sealed class CausePageTests(DashboardFixture fixture) : DashboardTests(fi
     [BrowserFact]
     public async Task The_buttons_for_all_causes_are_absent_while_one_is_open()
     {
-        await DeadJobs.CreateAsync(Client, "orders", 20);
-        IPage page = await Browser.OpenAsync("queues/orders");
+        await DeadJobs.CreateAsync(Client, "refunds", 20);
+        IPage page = await Browser.OpenAsync("queues/refunds");
         await Press(page, "Cancel all");
         await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("The jobs of all 3 causes");
         await Press(page, "Keep");
@@ -100,7 +100,7 @@ public sealed class CausePageTests(DashboardFixture fixture) : DashboardTests(fi
         await Expect(page.Locator(".job-error")).ToHaveTextAsync([DeadJobs.DiskFull]);
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Cancel all", Exact = true })).ToHaveCountAsync(0);
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Retry all", Exact = true })).ToHaveCountAsync(0);
-        await Client.DeleteGroupAsync("orders");
+        await Client.DeleteGroupAsync("refunds");
     }
 
     [BrowserFact]
@@ -131,17 +131,17 @@ public sealed class CausePageTests(DashboardFixture fixture) : DashboardTests(fi
     [BrowserFact]
     public async Task An_error_cannot_reverse_its_text_and_a_missing_right_is_not_called_outdated()
     {
-        await Client.CreateQueueAsync("files", new QueuePolicy { Attempts = 1 });
-        await Client.StartJobsAsync("files", [OutgoingMessage.Text("x")]);
-        await DeadJobs.EndAsync(Client, "files", 1, _ => "no \u202Etxt.exe");
+        await Client.CreateQueueAsync("attachments", new QueuePolicy { Attempts = 1 });
+        await Client.StartJobsAsync("attachments", [OutgoingMessage.Text("x")]);
+        await DeadJobs.EndAsync(Client, "attachments", 1, _ => "no \u202Etxt.exe");
 
-        IPage page = await Browser.OpenAsync("queues/files?state=dead");
+        IPage page = await Browser.OpenAsync("queues/attachments?state=dead");
 
         await Expect(page.Locator(".cause-text, .job-error")).ToHaveTextAsync([@"no \u202etxt.exe", @"no \u202etxt.exe"]);
-        await page.RouteAsync("**/live/groups/files/jobs*", route => route.FulfillAsync(
+        await page.RouteAsync("**/live/groups/attachments/jobs*", route => route.FulfillAsync(
             new() { Status = 403, ContentType = "application/problem+json", Body = """{"code":"forbidden","detail":"no role"}""" }));
         await page.GetByText("Not permitted: no role").WaitForAsync();
-        await Client.DeleteGroupAsync("files");
+        await Client.DeleteGroupAsync("attachments");
     }
 
     [BrowserFact]
