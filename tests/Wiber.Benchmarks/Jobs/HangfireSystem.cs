@@ -73,7 +73,12 @@ internal sealed class HangfireJobs : IJobClient
 
     public HangfireJobs(string database, string schema)
     {
-        var options = new PostgreSqlStorageOptions { SchemaName = schema, EnableLongPolling = true };
+        // A worker occasionally fetches a job without running it, and by default the job then stays invisible for half an hour.
+        var options = new PostgreSqlStorageOptions
+        {
+            SchemaName = schema, EnableLongPolling = true, InvisibilityTimeout = TimeSpan.FromSeconds(2),
+            QueuePollInterval = TimeSpan.FromSeconds(2),
+        };
         (_database, _schema, _storage) = (database, schema, new(new NpgsqlConnectionFactory(database, options), options));
         _client = new BackgroundJobClient(_storage);
     }
