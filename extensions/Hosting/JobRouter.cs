@@ -110,8 +110,8 @@ internal sealed class JobRouter(BoundJobHandler[] handlers, TopicTypes types, bo
         }
 
         // In another version of one assembly, Orders.Delete and Customers.Delete are different jobs.
-        return ListNamesakes(type) is [var copy] && !type.HasRoleName && type.Origin is { } other && other.FindAssembly() is null
-            && copy.Fits(job)
+        return ListNamesakes(type) is [var copy] && type.Origin is { } other && !(type.HasRoleName && other.IsNested)
+            && other.FindAssembly() is null && copy.Fits(job)
                 ? copy
                 : null;
     }

@@ -17,6 +17,8 @@ internal sealed partial record TypeOrigin(string FullName, string AssemblyName)
     /// <summary>The full name as C# writes it.</summary>
     public string Name => FullName.Replace('+', '.');
 
+    public bool IsNested => FullName.Contains('+', StringComparison.Ordinal);
+
     public static TypeOrigin Of(Type type) => type.IsArray || type is { IsGenericType: true, IsNested: false }
         ? Of(JobPayload.ItemOf(type))
         : new($"{(type.IsGenericType ? type.GetGenericTypeDefinition() : type).FullName}", $"{type.Assembly.GetName().Name}");

@@ -293,7 +293,8 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
         Timing = new() { SharedGrace = TimeSpan.Zero };
         await StartAsync(wiber => Declare(wiber)
             .AddWiberWorker<Consumer.Order>(Queue, RecordAsync).AddWiberWorker<ShipOrder.Command>(Queue, RecordAsync));
-        var sent = new JobType(type.Split('.')[^1], [type], new(type, otherAssembly ?? typeof(Bill).Assembly.GetName().Name!));
+        var origin = new TypeOrigin(type.Replace('.', '+'), otherAssembly ?? typeof(Bill).Assembly.GetName().Name!);
+        var sent = new JobType(type.Split('.')[^1], [type], origin);
 
         QueueJob job = await RunAsync(sent.AddTo(payload));
 

@@ -114,6 +114,20 @@ public sealed class HostedNamesakeTests(SingleNode node) : HostedJobBench(node)
         Assert.Equal((runs ? "done" : "dead", runs), (job.State, HasLogged("probably this service's copy")));
     }
 
+    [Theory]
+    [InlineData("Producer.Jobs.Command, Producer", "done")]
+    [InlineData("Producer.Jobs+Command, Producer", "dead")]
+    [InlineData("Newer.Jobs.Command, Wiber.UnitTests", "dead")]
+    public async Task A_type_with_the_name_of_a_role_has_a_copy_only_at_the_top_level_of_another_program(string origin, string state)
+    {
+        Timing = new() { SharedGrace = TimeSpan.Zero };
+        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Version1.Command>(Queue, RecordAsync));
+
+        QueueJob job = await RunAsync(new JobType("Command", ["Jobs.Command"], TypeOrigin.Parse(origin)).AddTo("""{"id":7}"""));
+
+        Assert.Equal(state, job.State);
+    }
+
     [Fact]
     public async Task Each_namespace_can_have_its_command()
     {
