@@ -12,7 +12,7 @@ internal sealed class CauseTally(string queue, ClockSynchronizer clocks)
 
     public int CauseCount => _entries.Count;
 
-    /// <summary>Adds a job, unless its cause is new and there are already so many causes.</summary>
+    /// <summary>Adds a job, unless its cause is new and the number of causes has reached its limit.</summary>
     public void Add(string topic, FoundJob job, int causesMax = int.MaxValue)
     {
         var cause = ErrorCause.Of(job.State!.Value.Details.StoredError);
