@@ -317,10 +317,14 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             OnNoPartitions = () => Warn(ConsumerRules.NoPartitionsWarning(name, topic)),
             OnStall = reason => Warn(reason ?? "the consumer has recovered"),
         };
-        GroupConsumer consumer = Await(token => GroupConsumer.JoinAsync(connection.Client, name, options, token));
+        return Await(token => GroupConsumer.JoinAsync(connection.Client, name, options, token));
+    }
+
+    /// <summary>Throws if the pipeline has stopped, so call it where the consumer is closed afterwards.</summary>
+    private void Announce(GroupConsumer consumer)
+    {
         Advise(consumer.Warning);
-        Detail($"member {consumer.Member} of {(options.Queue ? "queue" : "group")} {name}");
-        return consumer;
+        Detail($"member {consumer.Member} of {(Queue is null ? "group" : "queue")} {consumer.Group}");
     }
 
     private void ReceiveInQueue()
@@ -330,6 +334,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         GroupConsumer worker = Join(connection);
         try
         {
+            Announce(worker);
             Write(
                 token => IdleEnd.ReadAsync(
                     worker.ReceiveAsync, IdleTimeout, Wait || Timeout is not null ? null : IsEndAsync, token),
@@ -369,6 +374,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         ManualCommits? commits = ManualCommit ? new ManualCommits(consumer, () => connection.Reopen(warn: null), isParallel) : null;
         try
         {
+            Announce(consumer);
             Write(
                 token => IdleEnd.ReadAsync(
                     consumer.ReceiveAsync,

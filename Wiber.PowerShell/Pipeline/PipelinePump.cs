@@ -47,7 +47,17 @@ internal sealed class PipelinePump(Action cancel) : IDisposable
     /// <inheritdoc cref="Await{T}(ValueTask{T})"/>
     public T Await<T>(Task<T> work)
     {
-        Await((Task)work);
+        try
+        {
+            Await((Task)work);
+        }
+        catch when (work is { IsCompletedSuccessfully: true, Result: IAsyncDisposable unclaimed })
+        {
+            // The pipeline stopped while writing, so the caller never receives the result. A consumer would stay in its group.
+            Task.Run(() => unclaimed.DisposeAsync().AsTask()).GetAwaiter().GetResult();
+            throw;
+        }
+
         return work.GetAwaiter().GetResult();
     }
 

@@ -69,6 +69,15 @@ Describe 'Register-WiberHandler' {
     }
 }
 
+Describe 'Receive-WiberMessage -Group' {
+    It 'leaves the group if a warning of its join stops the pipeline' {
+        Send-WiberMessage halted 1
+        Register-WiberHandler halted { } -Group halted -Member owner | Out-Null
+        { Receive-WiberMessage halted -Group halted -SessionTimeout 5m -WarningAction Stop 3>$null } | Should -Throw '*use -Queue*'
+        (Get-WiberConsumerGroup halted).Members.Member | Should -Be owner
+    }
+}
+
 Describe 'A dry run' {
     BeforeAll {
         1..3 | Send-WiberMessage rehearsed
