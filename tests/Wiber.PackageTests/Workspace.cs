@@ -72,6 +72,10 @@ internal sealed class Workspace : IDisposable
         if (_isHome)
         {
             start.Environment["HOME"] = start.Environment["DOTNET_CLI_HOME"] = Folder;
+            if (!OperatingSystem.IsWindows())
+            {
+                start.Environment["PATH"] = string.Join(':', start.Environment["PATH"]!.Split(':').Select(HideInstalledCli));
+            }
         }
 
         using Process process = Process.Start(start)!;
@@ -104,6 +108,27 @@ internal sealed class Workspace : IDisposable
         }
 
         Directory.Delete(Folder, recursive: true);
+    }
+
+    /// <summary>Replaces a PATH folder that has a Wiber CLI with links to its other programs, such as pwsh or sh.</summary>
+    private string HideInstalledCli(string folder, int index)
+    {
+        if (!File.Exists(Path.Combine(folder, "wiber")))
+        {
+            return folder;
+        }
+
+        string links = PathOf(".path", $"{index}");
+        if (!Directory.Exists(links))
+        {
+            Directory.CreateDirectory(links);
+            foreach (FileInfo program in new DirectoryInfo(folder).GetFiles().Where(file => file.Name != "wiber"))
+            {
+                File.CreateSymbolicLink(Path.Combine(links, program.Name), program.FullName);
+            }
+        }
+
+        return links;
     }
 
     /// <summary>True for variables that would lead a program back to the checkout, to a package feed or to the real home directory.</summary>
