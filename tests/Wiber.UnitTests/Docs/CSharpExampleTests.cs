@@ -1,12 +1,14 @@
+using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
+using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Docs;
 
 /// <summary>Compiles each C# block of the guides, the reference and the READMEs as a program that uses the public API.</summary>
-public sealed partial class CSharpExampleTests
+public sealed partial class CSharpExampleTests(SingleNode node) : IClassFixture<SingleNode>
 {
     private const string NoEntryPoint = "CS5001";
 
@@ -100,6 +102,46 @@ public sealed partial class CSharpExampleTests
         Assert.All(examples, example => Assert.Empty(FindErrors(example.Code)));
     }
 
+    [Fact]
+    public async Task The_first_example_of_the_client_guide_prints_what_the_page_shows()
+    {
+        Match example = BlockWithOutput().Match(File.ReadAllText(Path.Combine(Root(), "docs", "guides", "dotnet.md")));
+        string[] shown = example.Groups["output"].Value.Trim().ReplaceLineEndings("\n").Split('\n');
+        string config = node.Cluster.FilePath;
+        File.WriteAllText(config, $"""
+            [cluster]
+            name = "{node.Cluster.Name}"
+            [[node]]
+            id = "{node.Cluster.Nodes[0].Id}"
+            host = "127.0.0.1"
+            port = {node.Cluster.Nodes[0].Port}
+            peer_port = {node.Cluster.Nodes[0].PeerPort}
+            """);
+        string code = example.Groups["code"].Value.Replace("\"cluster.toml\"", $"@\"{config}\"", StringComparison.Ordinal);
+
+        // The current folder and the real console belong to all tests.
+        const string OwnConsole = "static class Console { public static System.Action<string> WriteLine; }";
+        using var image = new MemoryStream();
+        CSharpCompilation compilation = Empty.RemoveAllSyntaxTrees().AddSyntaxTrees(CSharpSyntaxTree.ParseText(code + OwnConsole));
+        Assert.DoesNotContain(compilation.Emit(image).Diagnostics, each => each.Severity == DiagnosticSeverity.Error);
+        Assembly program = Assembly.Load(image.ToArray());
+        var printed = new List<string>();
+        program.GetType("Console")!.GetField("WriteLine")!.SetValue(null, (Action<string>)Print);
+
+        Task run = Task.Run(() => program.EntryPoint!.CreateDelegate<Action<string[]>>()([]));
+        await Assert.ThrowsAsync<EndOfStreamException>(() => run.WaitAsync(TimeSpan.FromMinutes(1)));
+        Assert.Equal(shown, printed);
+
+        void Print(string line)
+        {
+            printed.Add(line);
+            if (printed.Count == shown.Length)
+            {
+                throw new EndOfStreamException("the example would wait for further messages");
+            }
+        }
+    }
+
     [Theory]
     [InlineData("await client.PublishLaterAsync();")]
     [InlineData("""await client.PublishAsync(7, "tea");""")]
@@ -117,6 +159,9 @@ public sealed partial class CSharpExampleTests
 
     [GeneratedRegex("```csharp(.*?)```", RegexOptions.Singleline)]
     private static partial Regex Block();
+
+    [GeneratedRegex(@"```csharp(?<code>[^`]*)```\s*```text(?<output>[^`]*)```")]
+    private static partial Regex BlockWithOutput();
 
     [GeneratedRegex(@"AddOpenTelemetry|\[JsonSerializable")]
     private static partial Regex NeedsPackageOrGenerator();
