@@ -1,8 +1,10 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Json;
+using System.Text.RegularExpressions;
 using Wiber.Client.Api;
 using Wiber.Client.Processes;
+using Wiber.ClusterTests.Hosts;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;
@@ -15,7 +17,7 @@ namespace Wiber.ClusterTests;
 /// The test kills the leader, redeploys the service and stops the cluster. It checks that each order is charged once. By default,
 /// the nodes restart at once.
 /// </remarks>
-public sealed class ServiceTests : IDisposable
+public sealed partial class ServiceTests : IDisposable
 {
     private const int OrderCount = 400;
     private const int Customers = 4;
@@ -79,9 +81,49 @@ public sealed class ServiceTests : IDisposable
         }
     }
 
-    private Process Start(TestCluster cluster)
+    [ProgramFact("curl")]
+    public async Task The_samples_respond_as_the_guide_shows()
     {
-        var start = new ProcessStartInfo(ProgramRun.Locate("samples/Shop", "Shop"), ["--urls", _address])
+        string[] parts = File.ReadAllText(GuideHosts.PlaceOf("ServicesGuide")).Split("dotnet run --project samples/")[1..];
+        Assert.NotEmpty(parts);
+        await using TestCluster cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
+        foreach (string part in parts)
+        {
+            MatchCollection examples = CurlWithResponse().Matches(part);
+            Assert.NotEmpty(examples);
+            Process service = Start(cluster, part.Split(' ')[0]);
+            try
+            {
+                foreach (Match example in examples)
+                {
+                    await WaitForResponseAsync(example.Groups["command"].Value, example.Groups["response"].Value);
+                }
+            }
+            finally
+            {
+                await StopAsync(service);
+            }
+        }
+    }
+
+    /// <summary>Repeats the command, because the service needs time to start, and a job to end.</summary>
+    private Task WaitForResponseAsync(string command, string shown)
+    {
+        string script = $"{command.Replace("localhost:5000", _address, StringComparison.Ordinal)} --noproxy '*'";
+        string response = "";
+        return TestCluster.WaitUntilAsync(
+            async () =>
+            {
+                response = (await ProgramRun.OfAsync("sh", ["-c", script], input: null, TimeSpan.FromMinutes(1))).Output;
+                return Timestamp().Replace(response, "") == Timestamp().Replace(shown, "");
+            },
+            $"{command} to print {shown}",
+            () => Task.FromResult($"it printed {response}"));
+    }
+
+    private Process Start(TestCluster cluster, string sample = "Shop")
+    {
+        var start = new ProcessStartInfo(ProgramRun.Locate($"samples/{sample}", sample), ["--urls", _address])
         {
             WorkingDirectory = _folder,
             Environment =
@@ -170,4 +212,10 @@ public sealed class ServiceTests : IDisposable
             "the order without an amount to be a dead letter");
         return Assert.IsType<DeadLetter>(DeadLetter.Find(Assert.Single(found)));
     }
+
+    [GeneratedRegex(@"\n(?<command>curl .*)\n```\n```text\n(?<response>.*)\n```")]
+    private static partial Regex CurlWithResponse();
+
+    [GeneratedRegex(@"\d{4}-\d\d-\d\dT[\d:.+]+")]
+    private static partial Regex Timestamp();
 }
