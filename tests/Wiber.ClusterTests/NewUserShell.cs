@@ -29,7 +29,6 @@ internal sealed class NewUserShell : IAsyncDisposable
         };
         start.Environment["PATH"] = $"{Path.GetDirectoryName(wiber)}:{Environment.GetEnvironmentVariable("PATH")}";
         start.Environment["no_proxy"] = "127.0.0.1,localhost";
-        start.Environment.Remove(ClusterConfig.PathVariable);
         _bash = Process.Start(start) ?? throw new InvalidOperationException("bash did not start");
     }
 

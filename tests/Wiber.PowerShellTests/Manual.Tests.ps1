@@ -86,7 +86,6 @@ Describe 'The README' -Tag NotOnWine {
         $folder = New-Item "$TestDrive/shell" -ItemType Directory
         Set-Content "$TestDrive/readme.sh" @"
             cd '$folder'
-            unset WIBER_CONFIG
             wiber() { '$((Get-CliCommand) -join "' '")' "`$@" 2>&1 || exit; }
             trap 'wiber down' EXIT
             $($block -replace '(?m)^dotnet build .*')
@@ -251,7 +250,6 @@ Describe "The dashboard's service" -Tag NotOnWine {
         $wiber = "'$((Get-CliCommand) -join "' '")'"
         Set-Content "$TestDrive/dashboard.sh" @"
             cd '$(New-Item "$TestDrive/admin" -ItemType Directory)'
-            unset WIBER_CONFIG
             $wiber setup 127.0.0.1 2>&1
             $wiber cert gateway --host localhost 2>&1
             $wiber $start 2>&1 &

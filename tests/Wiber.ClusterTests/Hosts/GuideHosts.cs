@@ -142,7 +142,6 @@ internal sealed class GuideHosts : IAsyncDisposable
         Directory.CreateDirectory($"{_root}/{name}");
         RaftOptions raft = TestTiming.Default.Raft;
         WriteProgram(RunnerOf(name), $"""
-            unset WIBER_CONFIG WIBER_TOKEN WIBER_TOKEN_FILE
             export PATH='{_root}/bin':"$PATH" WIBER_NODE='{NodeExecutable.Locate()}'
             # PowerShell puts its own folders first unless they are listed, and would then load an installed Wiber.
             export PSModulePath='{_root}/modules':'{UserModules}':/usr/local/share/powershell/Modules
