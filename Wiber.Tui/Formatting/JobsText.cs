@@ -54,7 +54,8 @@ internal static class JobsText
             ("job", isTerminal ? JobNames.Of(job) : JobControl.PositionOf(job)),
             .. isTerminal ? [("queue", job.Queue)] : Array.Empty<(string, string?)>(),
             .. FieldsOf(job, job.WorkerLabel, isTerminal ? time => palette.Format(time, "yyyy-MM-dd HH:mm:ss zzz") : TimestampConverter.ToText)
-                .Where(field => !isTerminal || (field.Value is not null && field.Name != "id")),
+                .Where(field => !isTerminal || (field.Value is not null && field.Name != "id"))
+                .Select(field => !isTerminal && field.Name == "sent" ? ("since", field.Value) : field),
             .. (job.LastError?.Split('\n') ?? []).Select(line => ("error", (string?)line.TrimEnd('\r'))),
             .. output.Select(line => ("output", (string?)line)),
         ];
@@ -65,7 +66,10 @@ internal static class JobsText
     public static IEnumerable<(string Name, string? Value)> FieldsOf(QueueJob job, string? worker, Func<DateTimeOffset, string> formatTime)
     {
         yield return ("state", job.State);
-        yield return ("since", job.Since is { } since ? formatTime(since) : null);
+
+        // The cluster does not store when a job entered one of these states.
+        bool isPublishTime = job.Status is JobStatus.Waiting or JobStatus.Retrying or JobStatus.Postponed or JobStatus.Done;
+        yield return (isPublishTime ? "sent" : "since", job.Since is { } since ? formatTime(since) : null);
         yield return ("attempts", job.RecordedAttempts?.ToString(CultureInfo.InvariantCulture));
         yield return ("id", job.Id);
         yield return ("key", job.Key);

@@ -145,7 +145,7 @@ function factsOf(job) {
   return Object.entries({
     State: job.state,
     Queue: job.queue,
-    Since: job.since && moment(job.since),
+    [['waiting', 'retrying', 'postponed', 'done'].includes(job.state) ? 'Sent' : 'Since']: job.since && moment(job.since),
     'Waits for run': job.waitsFor,
     'Rate limit': job.rateLimitedUntil && `all waiting jobs start by ${moment(job.rateLimitedUntil)}`,
     Run: job.run && describeRun(job.run),
