@@ -100,7 +100,7 @@ $nodes = Select-Night @(New-Node n1 ($up + @{ Role = 'Leader' }); New-Node n2 ($
     New-Node n4 @{ State = 'Up'; Role = 'Follower'; Term = 1207; CommitIndex = 12; Lag = 1234567; Health = 'disk_stalled' }
 )
 $summary = [Wiber.Client.Api.Groups.RunSummary] @{
-    Id = $run; Done = Select-Night 2002 1999; Dead = Select-Night 0 3; Died = Select-Night 0 5
+    Id = $run; Done = Select-Night 2002 1999; Dead = Select-Night 0 3; Died = Select-Night 0 125
     StartedAt = $two; EndedAt = $two.AddSeconds(128)
 }
 $next = [datetimeoffset] '2026-01-04T01:00:00Z'
