@@ -313,7 +313,11 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
     /// <summary>Receives the arguments that match no parameter, to reject them with a remedy.</summary>
     [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
-    public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
+    public object?[]? ExtraArgument
+    {
+        get => null;
+        set => UnknownArguments.Reject(this, value, Culture is null ? null : "-Culture requires -FilePath instead of a script block.");
+    }
 
     private bool IsQueue => Group.Length == 0;
 

@@ -24,7 +24,10 @@ internal static class UnknownArguments
     ];
 
     /// <summary>Call it while the arguments are bound, before PowerShell prompts for a mandatory parameter.</summary>
-    public static void Reject(PSCmdlet cmdlet, object?[]? arguments)
+    /// <param name="cmdlet">The cmdlet.</param>
+    /// <param name="arguments">The arguments that match no parameter.</param>
+    /// <param name="positionAdvice">Replaces the list of parameters if the cmdlet knows why a position is unavailable.</param>
+    public static void Reject(PSCmdlet cmdlet, object?[]? arguments, string? positionAdvice = null)
     {
         if (arguments is not [var first, ..])
         {
@@ -43,7 +46,7 @@ internal static class UnknownArguments
         string? name =
             arguments.Select(Argument.Base).OfType<string>().FirstOrDefault(each => each is ['-', >= 'A', ..])?.TrimEnd(':');
         string message = name is null
-            ? $"{command.Name} has no position for the argument '{first}'. Its parameters are {string.Join(", ", known)}."
+            ? $"{command.Name} has no position for the argument '{first}'. {positionAdvice ?? List(known)}"
             : $"{command.Name} has no parameter {name}. {FindAdvice(name, known)}";
         string id = name is null ? "PositionalParameterNotFound" : "NamedParameterNotFound";
         cmdlet.ThrowTerminatingError(
@@ -55,5 +58,7 @@ internal static class UnknownArguments
         Array.Find(Advice, each => each.Names.Contains(name[1..], StringComparer.OrdinalIgnoreCase))
             .Advice is { } advice ? $"{advice}."
         : Spelling.FindNearest(name, known) is { } nearest ? $"Did you mean {nearest}?"
-        : $"Its parameters are {string.Join(", ", known)}.";
+        : List(known);
+
+    private static string List(string[] known) => $"Its parameters are {string.Join(", ", known)}.";
 }

@@ -337,6 +337,7 @@ Describe 'A guess' {
         @{ Command = 'New-WiberQueue q 3'; Expected = "*no position for the argument '3'*" }
         @{ Command = 'New-WiberQueue q -Timeout 2h'; Expected = '*-TimeLimit*' }
         @{ Command = 'New-WiberSchedule s -Daily -Queue q'; Expected = '*-Cron*' }
+        @{ Command = 'Register-WiberHandler q -Culture de-DE { 1 }'; Expected = '*-Culture requires -FilePath*' }
         @{ Command = 'Start-WiberJob q -ScriptBlock { 1 }'; Expected = '*Register-WiberHandler*' }
     ) {
         { Invoke-Expression $Command } | Should -Throw $Expected
