@@ -71,7 +71,7 @@ Describe 'Alerts' {
 
         $script:shown.Failures | Should -BeGreaterOrEqual 2
         $script:shown.LastError | Should -BeLike 'the alert for jobs/mail was not delivered: relay down*'
-        $script:shown.Output.Text | Should -BeLike 'Problem in *: Dead jobs mail: 1 job is dead: mail@0; latest error: mailbox full*'
+        Assert-Output (Get-GuideBlock observability.md text) $script:shown.Output.Text.Replace($cluster.Name, 'shop')
         (Test-WiberCluster | Where-Object Target -EQ mail).Key | Should -Be $calls.ToArray()[0].Key
         $handler | Unregister-WiberHandler
         (Get-WiberHandler).Topic | Should -Be mail

@@ -1,5 +1,6 @@
 # Runs the commands of each guide in page order, on a new cluster. Guides.Tests.ps1 starts it in a network namespace.
 # Prints one line for each command: ran, mention, listed or FAILED. A command fails if it does not print what the page shows.
+# Output that is neither compared here nor listed in $comparedBy fails too.
 param([Parameter(Mandatory)] [string] $Folder, [string] $PagePattern)
 
 Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1')
@@ -12,7 +13,7 @@ $pages = @{
     backup          = @{ Blocks = 'Wiber.GuestTests'; Nodes = 3; Fill = @{ FILE = './' } }
     console         = @{ Nodes = 3; Setup = { Add-DeadJob orders audit; Set-Program render 'echo "rendered $(cat $WIBER_MESSAGE_PAYLOAD_FILE)"' } }
     delays          = @{ Setup = { Add-Csv } }
-    'disk-space'    = @{ Fill = @{ NAME = 'orders'; NODE = 'n1' }; Setup = { New-WiberTopic orders } }
+    'disk-space'    = @{ Fill = @{ NAME = 'orders'; NODE = 'n1' }; Setup = { 1..1000 | Send-WiberMessage orders } }
     gateway         = @{ Fill = @{ NAME = 'localhost' } }
     groups          = @{ Setup = { New-WiberTopic orders -Partitions 4; Add-DeadJob orders audit } }
     growing         = @{ Blocks = 'RecoveryGuideTests'; Nodes = 3 }
@@ -23,7 +24,7 @@ $pages = @{
         Blocks = 'Runs.Tests.ps1'
         Setup  = { New-WiberQueue split; New-WiberSchedule nightly '0 2 * * *' -Queue split -Payload a; Start-WiberSchedule nightly }
     }
-    observability   = @{ Setup = { Enable-Token } }
+    observability   = @{ Nodes = 3; Setup = { Enable-Token } }
     operations      = @{ Blocks = 'Wiber.GuestTests'; Nodes = 3; Fill = @{ NAME = 'render' }; Setup = { Add-DeadJob videos render } }
     outbox          = @{ Blocks = 'Manual.Tests.ps1' }
     payloads        = @{ Setup = { New-Item share -ItemType Directory; [IO.File]::WriteAllBytes("$PWD/scan.pdf", [byte[]]::new(5MB)) } }
@@ -36,11 +37,18 @@ $pages = @{
         }
     }
     production      = @{ Blocks = 'ProductionGuideTests'; Nodes = 3 }
-    queues          = @{ Setup = { Add-Csv; New-WiberQueue render; Add-DeadJob render render intro }; Fill = @{ '@41' = '@0' } }
+    queues          = @{
+        Fill  = @{ '@41' = '@0' }
+        Setup = {
+            Set-Content customers.csv Customer, ana, ben
+            Set-Content Export-Report.ps1 '"exported the report for $args"'
+            New-WiberQueue render; Add-DeadJob render render intro
+        }
+    }
     recovery        = @{ Blocks = 'RecoveryGuideTests'; Fill = @{ FILE = './'; ID = 'n1'; PATH = '.wiber/n1' } }
     scaling         = @{ Fill = @{ 'broker1:9092' = '127.0.0.1:9093' }; Setup = { Start-Target; Send-WiberMessage moved tea } }
     schedules       = @{ Fill = @{ 'target.toml' = 'other/cluster.toml' }; Setup = { Start-Target } }
-    security        = @{ Nodes = 3; Fill = @{ NAME = 'localhost' } }
+    security        = @{ Fill = @{ NAME = 'localhost' }; Setup = { Enable-Token } }
     testing         = @{ Blocks = 'Testing.Tests.ps1 and Mocks.Tests.ps1'; Nodes = 3 }
     troubleshooting = @{
         Fill  = @{ NAME = 'render'; QUEUE = 'render'; KEY = 'ana' }
@@ -66,6 +74,7 @@ $rules = [ordered]@{
     '^observability: .*(WIBER_WEBHOOK|doctor --(watch|test))' = 'needs a chat or mail server; DoctorWatchTests has local receivers'
     '^recovery: wiber (bundle|restore$)'                      = 'belongs to a procedure of RecoveryGuideTests'
     ': wiber node accept-loss ID'                             = 'needs a node that has lost data'
+    ': wiber reclaim --accept-loss '                          = 'needs a block that is corrupt on every node'
     ': wiber transactions abort '                             = 'needs a Kafka producer with an open transaction'
     ': pwsh -File( workers.ps1)?$'                            = "belongs to the reader's worker"
     ': wiber (run --reply|bundle --host|topics alter NAME)$'  = 'is a fragment'
@@ -109,11 +118,22 @@ $rules = [ordered]@{
     ' -ManualCommit '                                         = { Send-WiberMessage (-split $code)[1] tea; Invoke-Step }
     ': wiber topics create wiber.replies'                     = { Remove-WiberTopic wiber.replies; Invoke-Step }
     '^(gateway: wiber cert|production: wiber bundle)'         = { Enable-Tls; Invoke-Step }
-    '^security: wiber cert --write'                           = { Invoke-Step; Stop-Cluster }
+    '^job-recipes: Get-WiberQueue cleanup'                    = {
+        $null = New-WiberQueue cleanup.other; $null = Register-WiberHandler cleanup.other { ./Clear-Logs.ps1 }; Invoke-Step
+    }
+    '^observability: wiber doctor$'                           = { Stop-WiberNode n2; Wait-WiberCluster; Invoke-Step; Start-Cluster }
+    '^security: wiber send .*--token-file'                    = { Invoke-Step "! $code" }
+    '^security: wiber cert --write'                           = {
+        Stop-Cluster; Remove-Item * -Recurse -Force; Start-WiberCluster -Nodes 3 -Kafka -Timeout 60; Invoke-Step; Stop-Cluster
+    }
+    '^security: (wiber token rotate|Update-WiberToken) shop'  = {
+        New-WiberToken shop -Role Write -OutFile shop.token; Invoke-Step; Revoke-WiberToken shop; Remove-Item shop.token
+    }
     '^security: wiber token create me '                       = { Enable-Token $code }
     '^security: mv new-ca'                                    = { Stop-Cluster; Start-Cluster; Invoke-Step }
     '^security: export '                                      = { Invoke-Step "$code; wiber token list | grep rescue" }
     '^powershell: Connect-WiberCluster -'                     = { Invoke-Step; Start-Cluster }
+    '^powershell: .*robocopy '                                = { Assert-CopyJob 7 Done; Assert-CopyJob 8 Dead }
     '^powershell: Start-WiberCluster -N'                      = { Use-OtherFolder { Invoke-Step } }
     '^powershell: .*other\.toml'                              = { Copy-Item cluster.toml other.toml; Invoke-Step; Start-Cluster }
     '^queues: \$jobs \| (Stop|Restart)'                       = { $jobs = Add-DeadJob clips cut; Invoke-Step }
@@ -128,8 +148,23 @@ $rules = [ordered]@{
     }
 }
 
+# The tests that compare the output which this script does not. A pattern matches "page: the first line of the output".
+# A pattern for a whole page may match nothing.
+$comparedBy = [ordered]@{
+    '^dotnet: '                            = 'CSharpExampleTests'
+    '^http: "(payload|attempts)":'         = 'DocumentedCurlTests'
+    '^jobs: TimeZone: '                    = 'Runs.Tests.ps1'
+    '^monitor: QUEUE '                     = 'ScreenTests'
+    '^observability: Problem in '          = 'Alerts.Tests.ps1'
+    '^outbox: number '                     = 'Manual.Tests.ps1'
+    '^recovery: (\S+backup: |2 clusters )' = 'RecoveryGuideTests'
+    '^security: denied '                   = 'DocumentedAuditTests'
+    '^services: '                          = 'the tests of the hosted services'
+    '^testing: Describing '                = 'Testing.Tests.ps1'
+}
+
 # The commands whose plain numbers differ between runs.
-$varying = ': wiber (status|backup|reclaim|jobs show|groups)'
+$varying = ': wiber (status|backup|groups)'
 
 function Start-Cluster { Start-WiberCluster -Config cluster.toml -Timeout 60 }
 function Stop-Cluster { Get-ChildItem -Recurse -Depth 1 -Filter cluster.toml | ForEach-Object { Stop-WiberCluster -Config $_.FullName -Force } }
@@ -189,6 +224,16 @@ function Add-Csv {
     Set-Content Accounts.psm1 'function New-Account($Name) { Send-WiberMessage accounts $Name }'
 }
 
+# Runs the current statements as a handler, with a robocopy that has this exit code.
+function Assert-CopyJob([int] $ExitCode, [string] $State) {
+    Set-Program $bin/robocopy "exit $ExitCode"
+    $null = New-WiberQueue copies -Attempts 1 -Force
+    $handler = Register-WiberHandler copies ([scriptblock]::Create($code))
+    $job = Start-WiberJob copies | Wait-WiberJob -Timeout 60
+    $handler | Unregister-WiberHandler
+    if ($job.State -ne $State) { throw "exit code $ExitCode left the job $($job.State): $($job.LastError)" }
+}
+
 # Runs the current command. A shell command that does not exit is stopped when its output matches Until. Feed is its input topic.
 function Invoke-Step([string] $Script = $code, [string] $Until, [string] $Feed, [string] $Language = $step.Language) {
     if ($Language -eq 'powershell') {
@@ -230,28 +275,19 @@ function Invoke-Endless([scriptblock] $HasEffect) {
     finally { $null = Stop-Pipeline $pipeline }
 }
 
-# Each line that the page shows must be a line of the output. "…" stands for any text, and a word with a digit, such as a time, a size or
-# a node, for any other. A plain number must be equal, unless the command is in $varying.
-function Assert-Output([string] $Shown, [string[]] $Output) {
-    $lines = $Output -replace '\e(\[[\d;?]*\w|[=>])' -split '[\r\n]' -replace '\s+', ' ' | ForEach-Object Trim
-    foreach ($line in $Shown -split '\r?\n' -match '\S') {
-        $words = foreach ($word in -split $line) {
-            $isFixed = $word -match '^\d+$' ? $label -cnotmatch $varying : $word -cnotmatch '\d|^(Mon|Tue|Wed|Thu|Fri|Sat|Sun)$'
-            $isFixed ? [regex]::Escape($word).Replace('…', '.*') : '\S+'
-        }
-
-        if (-not ($lines -cmatch "^$($words -join ' ')$")) { throw "the page shows '$line', but the output is: $($lines -join ' | ')" }
-    }
-}
-
 # Returns the statements of the blocks, and each code span that is a command and new on its page. Shows is the output that follows a
-# command in a console block, or that a text block shows for the last statement of the block before it.
+# command in a console block, or that a text block shows for the last statement of the block directly before it. Any other output
+# is a step without Text.
 function Get-Step([string] $Markdown, [bool] $SkipBlocks) {
     $seen = [Collections.Generic.HashSet[string]]::new()
-    foreach ($match in [regex]::Matches($Markdown, '(?s)```(\w*)(.*?)```(?:\r?\n```text(.*?)```)?|`([^`]+)`')) {
+    foreach ($match in [regex]::Matches($Markdown, '(?s)```(\w*)(.*?)```(?=\r?\n```text(.*?)```|)|`([^`]+)`')) {
         $language, $block, $shown, $span = $match.Groups[1..4].Value
+        if ($language -in 'text', '' -and $block -and -not $isClaimed) { @{ Shows = $block } }
+        $isClaimed = $false
         if ($language -eq 'console') {
-            foreach ($command in $block -split '(?m)^\$ ' | Select-Object -Skip 1) {
+            $unclaimed, $commands = $block -split '(?m)^\$ '
+            if ($unclaimed.Trim()) { @{ Shows = $unclaimed } }
+            foreach ($command in $commands) {
                 $text, $shown = $command -split '\r?\n', 2
                 $null = $seen.Add($text)
                 @{ Text = $text; Language = 'sh'; Shows = $shown }
@@ -271,15 +307,24 @@ function Get-Step([string] $Markdown, [bool] $SkipBlocks) {
         elseif ($language -eq 'sh') { $block -replace '\\\r?\n' -split '\n' -replace '(^|\s)#.*' -match '\S' }
         elseif ($language -eq 'powershell') {
             $tree = [scriptblock]::Create($block).Ast
-            $tree.ParamBlock ? $block : $tree.EndBlock.Statements.Extent.Text
+            $tree.ParamBlock ? $block : ($tree.EndBlock.Statements.Extent | Group-Object StartLineNumber).ForEach({ $_.Group.Text -join '; ' })
         }
 
+        $isClaimed = $texts -and $shown
         $left = @($texts).Count
         foreach ($text in $texts) {
             $null = $seen.Add($text.Trim())
             @{ Text = $text.Trim(); Language = $language; IsInline = [bool] $span; Shows = --$left ? '' : $shown }
         }
     }
+}
+
+# Reports the output of a step that does not run here.
+function Get-OutputVerdict([string] $Shown) {
+    $label = "$($file.BaseName): $(($Shown.Trim() -split '\r?\n')[0])"
+    $pattern = "$($comparedBy.Keys.Where({ $label -cmatch $_ }, 'First'))"
+    $null = $unused.Remove($pattern)
+    $pattern ? "listed $label ($($comparedBy[$pattern]))" : "FAILED $label => no test compares this output"
 }
 
 function Set-Program([string[]] $Path, [string] $Script) {
@@ -298,7 +343,7 @@ $env:TZ, $env:TERM, $env:LC_ALL = 'Europe/Berlin', 'xterm', 'C.UTF-8'
 $env:WIBER_CONFIG = $env:WIBER_TOKEN = $env:WIBER_TOKEN_FILE = $null
 $usages = (Select-String '^(wiber[a-z -]+) [A-Z].*\[options\]$' "$docs/reference/commands.md" -CaseSensitive).Matches
 $needArguments = $usages.ForEach({ $_.Groups[1].Value })
-$unused = [Collections.Generic.HashSet[string]] [string[]] ($rules.Keys + $pages.Keys)
+$unused = [Collections.Generic.HashSet[string]] [string[]] ($rules.Keys + $pages.Keys + ($comparedBy.Keys -notmatch '^\^\w+: $'))
 
 foreach ($file in Get-Item "$docs/guides/*.md", "$docs/concepts.md", "$docs/troubleshooting.md" | Where-Object BaseName -Match $PagePattern) {
     $page = $pages[$file.BaseName] ?? @{}
@@ -313,6 +358,8 @@ foreach ($file in Get-Item "$docs/guides/*.md", "$docs/concepts.md", "$docs/trou
         $null = Start-WiberCluster -Nodes ($page.Nodes ?? 1) -Kafka -Timeout 60 *>&1
         $null = . ($page.Setup ?? {}) *>&1
         foreach ($step in $steps) {
+            if (-not $step.Text) { Get-OutputVerdict $step.Shows; continue }
+
             # Fixtures delete files in the current folder, which the previous command may have changed.
             Set-Location $pageFolder
             $code, $label = $step.Text, ("$($file.BaseName): $($step.Text)" -replace '\s+', ' ')
@@ -321,11 +368,14 @@ foreach ($file in Get-Item "$docs/guides/*.md", "$docs/concepts.md", "$docs/trou
             $null = $unused.Remove($pattern)
             try {
                 if ($step.IsInline -and $code -cin $needArguments) { "mention $label" }
-                elseif ($rules[$pattern] -is [string]) { "listed $label ($($rules[$pattern]))" }
+                elseif ($rules[$pattern] -is [string]) {
+                    "listed $label ($($rules[$pattern]))"
+                    if ($step.Shows) { Get-OutputVerdict $step.Shows }
+                }
                 else {
                     # Dot-sourcing keeps the variables of a statement for the next one.
                     $output = . ($rules[$pattern] ?? { . Invoke-Step }) *>&1
-                    if ($step.Shows) { Assert-Output $step.Shows ($output | Out-String -Width 120) }
+                    if ($step.Shows) { Assert-Output $step.Shows ($output | Out-String -Width 120) -AnyNumber:($label -cmatch $varying) }
                     "ran $label"
                 }
             }

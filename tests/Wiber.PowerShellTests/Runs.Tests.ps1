@@ -162,8 +162,8 @@ Describe 'The guide to nightly jobs' {
         Set-Content Send-Alert.ps1 'Add-Content alerts $args'
         Set-Content Import-Row.ps1 @'
 param([psobject] $Row)
-while ($Row.Amount -eq 1000 -and -not (Test-Path killed)) { Set-Content halfway ''; Start-Sleep -Milliseconds 100 }
 if ($Row.Amount -in 1500, 1700, 1900 -and -not (Test-Path fixed)) { throw 'no account' }
+while ($Row.Amount -eq 1000 -and -not (Test-Path killed)) { Set-Content halfway ''; Start-Sleep -Milliseconds 100 }
 '@
 
         # The guest suite installs the service. The first worker has no watcher, because its successor would repeat alerts.
@@ -187,10 +187,12 @@ if ($Row.Amount -in 1500, 1700, 1900 -and -not (Test-Path fixed)) { throw 'no ac
         Get-Content summaries | Should -Be 'Nightly import: 3 dead, 1998 done'
         Wait-Until { Get-Alert } -For 'the alert'
         Get-Alert | Should -Match 'no account'
-        $shown = Invoke-Expression $list | Out-String -Width 80
-        $shown | Should -Match '(?m)dead +\d[\dms ]+ 1999 +3 nightly@\w+\s*$'
+        $shown = Invoke-Expression $list | Out-String -Width 200
         $shown | Should -Not -Match '\b(group|member|lag|partition|offset)'
-        $shown | Should -Match '(?s)/c1500.*no account.*line 3'
+
+        # The page shows a run that the schedule has started, on a server in UTC.
+        $shown = $shown -replace 'nightly@\w+', 'nightly@2027-01-03T02:00:00Z' -replace 'TimeZone: .*', 'TimeZone: UTC'
+        Assert-Output (Get-GuideBlock jobs.md text) ($shown -replace ', .*[\\/]nightly[\\/]', ', /srv/nightly/')
 
         Set-Content fixed ''
         "$(Invoke-Expression $retry)" | Should -Be '2002 done (3 died)'

@@ -123,11 +123,49 @@ function Test-NetworkNamespace {
     [bool] ($IsLinux -and (sh -c 'unshare --net --map-root-user ip link set lo up 2>/dev/null && echo yes'))
 }
 
-# Returns the PowerShell blocks of a page in docs/guides.
+# Returns the blocks of one language on a page in docs/guides.
 function Get-GuideBlock {
-    param([string] $Name)
+    param([string] $Name, [string] $Language = 'powershell')
     $page = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'guides' $Name) -Raw
-    [regex]::Matches($page, '(?ms)^```powershell\r?\n(.*?)^```').ForEach({ $_.Groups[1].Value.Trim() })
+    [regex]::Matches($page, '(?ms)^```' + $Language + '\r?\n(.*?)^```').ForEach({ $_.Groups[1].Value.Trim() })
+}
+
+# Throws unless the output has the lines that a page shows, in order and each once. Spacing is ignored, and "…" stands for any text.
+# A value that differs between runs matches any other of its kind. Other numbers must be equal, unless AnyNumber is set.
+function Assert-Output {
+    param([string] $Shown, [string[]] $Output, [switch] $AnyNumber)
+    $kinds = [ordered]@{
+        weekday  = '\b(Mon|Tue|Wed|Thu|Fri|Sat|Sun)\b'
+        date     = '\b(\d{4}-)?\d\d-\d\d(?=[ T]\d\d:)'
+        time     = '\d\d:\d\d(:\d\d(\.\d+)?)?'
+        duration = '\b\d+(\.\d )?(ms|s|m)( \d+s)?\b'
+        size     = '\b\d[\d.,]* (B|[KMG]iB|bytes)\b'
+        version  = '(?<![\d.])\d{1,2}(\.\d+){2,3}(?![\d.])'
+        id       = '\b(\d+\.\d+-)?[\dA-Fa-f]{12,}\b'
+        worker   = '[\w.-]+/\d+\b|[\w.-]+, PID \d+'
+        node     = '\bn\d\b'
+        number   = $AnyNumber ? '\b\d+\b' : '(?!)'
+    }
+
+    function ConvertTo-StableLine([string[]] $Text) {
+        foreach ($line in $Text -replace '\e(\[[\d;?]*\w|[=>])' -split '[\r\n]' -replace '\s+', ' ' -match '[^ …]') {
+            # On a busy machine, wiber doctor warns of a slow disk.
+            $line = $line.Trim() -replace '^warn (Disk .*\(maximum\));.*', 'ok $1'
+            foreach ($kind in $kinds.Keys) { $line = $line -creplace $kinds[$kind], "<$kind>" }
+            $line
+        }
+    }
+
+    $lines, $start = [Collections.Generic.List[string]] @(ConvertTo-StableLine $Output), 0
+    foreach ($line in ConvertTo-StableLine $Shown) {
+        $pattern = "^$([regex]::Escape($line).Replace('…', '.*'))$"
+        $index = $lines.FindIndex($start, { $args[0] -cmatch $pattern })
+        if ($index -lt 0) { throw "the page shows '$line', but the output does not have it there: $($Output -split '[\r\n]+' -join ' | ')" }
+        $lines.RemoveAt($index)
+
+        # Any node can lead, so the rows of nodes have no order.
+        if ($line -notlike '<node> *') { $start = $index }
+    }
 }
 
 # Returns the code spans in the prose of a page in docs.

@@ -5,12 +5,12 @@ BeforeAll {
     $page = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'tutorial.md') -Raw
     $blockPattern = '(?ms)^```powershell\r?\n(?<code>.*?)^```(\r?\n```text\r?\n(?<output>.*?)^```)?'
 
-    # Removes what differs between runs: spacing, times, script locations, and everything about a node but its state.
+    # Removes what differs between runs: spacing, times, script locations, and everything about a node but its state and role.
     function ConvertTo-StableText {
         param([string] $Text)
         $lines = $Text -split '\r?\n' -match '\w' -replace '\s+', ' ' -replace '\d\d:\d\d(:\d\d\.\d+)?', 'TIME' | ForEach-Object Trim
         $lines = @($lines) -replace '^(at <ScriptBlock>), .*', '$1'
-        $nodes = @($lines) -match '^n\d ' -replace '^n\d (\w+).*', '$1' | Sort-Object
+        $nodes = @($lines) -match '^n\d ' -replace '^n\d (\w+ \S+).*', '$1' | Sort-Object
         @(@($lines) -notmatch '^n\d ') + $nodes -join "`n"
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Testing;
@@ -11,7 +12,7 @@ namespace Wiber.ClusterTests.Hosts;
 /// <see cref="GuideHosts"/> that lose their disks.
 /// </summary>
 [Collection(Alone.Name)]
-public sealed class RecoveryGuideTests(ITestOutputHelper output)
+public sealed partial class RecoveryGuideTests(ITestOutputHelper output)
 {
     private const string LostMajority = "recovery.md#lost-majority";
     private const string Doctor = "wiber doctor || true";
@@ -43,7 +44,8 @@ public sealed class RecoveryGuideTests(ITestOutputHelper output)
 
         string[] steps = [.. GuidePage.ReadBlocks("recovery.md", "sh").Where(block => block.Heading == "Lost majority").Select(block => block.Code)];
         Assert.Equal(5, steps.Length);
-        foreach (string step in steps)
+        AssertShown("Lost majority", await RunAsync(shell, steps[0]));
+        foreach (string step in steps[1..])
         {
             Assert.DoesNotContain("newer data", await RunAsync(shell, $"{{\n{step}}} 2>&1"), StringComparison.Ordinal);
         }
@@ -100,7 +102,7 @@ public sealed class RecoveryGuideTests(ITestOutputHelper output)
         await RunAsync(shell, "ssh c.example.org wiber start n3");
         await RunAsync(shell, "wiber send orders after --timeout 60");
         string findings = await RunAsync(shell, Doctor);
-        Assert.Matches("2 clusters have this name: one on n1 .*one on n2, n3", findings);
+        AssertShown("Two clusters", findings);
         Assert.DoesNotContain("node add", findings, StringComparison.Ordinal);
         Assert.Contains("two clusters", await RunAsync(shell, "ssh a.example.org wiber doctor --machine || true"), StringComparison.Ordinal);
 
@@ -115,6 +117,16 @@ public sealed class RecoveryGuideTests(ITestOutputHelper output)
         Assert.Equal(["hello", "after"], await ReadPayloadsAsync(hosts, "n1", "orders", count: 2));
         Assert.Empty(blocks);
     }
+
+    /// <summary>Compares the output in a section of recovery.md, except for its sizes, log positions and times.</summary>
+    private static void AssertShown(string heading, string printed)
+    {
+        string shown = GuidePage.ReadBlocks("recovery.md", "text").Single(block => block.Heading == heading).Code.Trim('…', '\n');
+        Assert.Contains(Number().Replace(shown, "N"), Number().Replace(printed, "N"), StringComparison.Ordinal);
+    }
+
+    [GeneratedRegex(@"\b\d+(,\d{3})*(?! clusters)")]
+    private static partial Regex Number();
 
     private static async Task LoseDiskAsync(GuideHosts hosts, string id)
     {

@@ -111,6 +111,15 @@ public sealed class ScreenTests
     }
 
     [Fact]
+    public void The_guide_shows_a_part_of_a_stored_screen()
+    {
+        string guide = File.ReadAllText(Path.Combine(Folder(), "../../../../../docs/guides/monitor.md"));
+        string screens = File.ReadAllText(Path.Combine(Folder(), "good-night-80.txt"));
+
+        Assert.Contains(guide.Split("```text")[1].Split("```")[0], screens, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void No_size_is_too_small()
     {
         foreach ((int width, int height) in new[] { (1, 1), (3, 2), (10, 5), (20, 8), (39, 11), (79, 7), (300, 3) })
