@@ -27,7 +27,7 @@ $pages = @{
     observability   = @{ Nodes = 3; Setup = { Enable-Token } }
     operations      = @{ Blocks = 'Wiber.GuestTests'; Nodes = 3; Fill = @{ NAME = 'render' }; Setup = { Add-DeadJob videos render } }
     outbox          = @{ Blocks = 'Manual.Tests.ps1' }
-    payloads        = @{ Setup = { New-Item share -ItemType Directory; [IO.File]::WriteAllBytes("$PWD/scan.pdf", [byte[]]::new(5MB)) } }
+    payloads        = @{ Setup = { [IO.File]::WriteAllBytes("$PWD/scan.pdf", [byte[]]::new(5MB)) } }
     powershell      = @{
         Fill  = @{ NAME = 'Get-WiberNode'; '10.0.0.1' = '127.0.0.1'; PSScriptRoot = 'PWD' }
         Setup = {
@@ -159,7 +159,7 @@ $comparedBy = [ordered]@{
     '^outbox: number '                     = 'Manual.Tests.ps1'
     '^recovery: (\S+backup: |2 clusters )' = 'RecoveryGuideTests'
     '^security: denied '                   = 'DocumentedAuditTests'
-    '^services: '                          = 'the tests of the hosted services'
+    '^services: '                          = 'ServiceTests'
     '^testing: Describing '                = 'Testing.Tests.ps1'
 }
 
@@ -340,10 +340,9 @@ $env:PATH, $env:TMPDIR = "${bin}:$env:PATH", $Folder
 $env:WIBER_KAFKA ??= Get-Item "$docs/../extensions/KafkaBridge/bin/*/net*/wiber-kafka" | Sort-Object LastWriteTime -Bottom 1
 $env:TZ, $env:TERM, $env:LC_ALL = 'Europe/Berlin', 'xterm', 'C.UTF-8'
 [TimeZoneInfo]::ClearCachedData()
-$env:WIBER_CONFIG = $env:WIBER_TOKEN = $env:WIBER_TOKEN_FILE = $null
 $usages = (Select-String '^(wiber[a-z -]+) [A-Z].*\[options\]$' "$docs/reference/commands.md" -CaseSensitive).Matches
 $needArguments = $usages.ForEach({ $_.Groups[1].Value })
-$unused = [Collections.Generic.HashSet[string]] [string[]] ($rules.Keys + $pages.Keys + ($comparedBy.Keys -notmatch '^\^\w+: $'))
+$unused = [Collections.Generic.HashSet[string]] [string[]] ($rules.Keys + $pages.Keys + $comparedBy.Keys)
 
 foreach ($file in Get-Item "$docs/guides/*.md", "$docs/concepts.md", "$docs/troubleshooting.md" | Where-Object BaseName -Match $PagePattern) {
     $page = $pages[$file.BaseName] ?? @{}

@@ -137,7 +137,7 @@ Describe 'A run' {
 Describe 'The guide to nightly jobs' {
     BeforeAll {
         $cluster = Start-ScenarioCluster
-        $workers, $install, $watch, $list, $retry, $null = Get-GuideBlock jobs.md
+        $workers, $install, $watch, $list, $retry, $retryCause, $null = Get-GuideBlock jobs.md
         $PSDefaultParameterValues['New-WiberQueue:Pause'] = '100ms'
 
         # A paused schedule cannot add a run if the test happens to run at two o'clock.
@@ -221,5 +221,28 @@ while ($Row.Amount -eq 1000 -and -not (Test-Path killed)) { Set-Content halfway 
 
         { Invoke-Expression $watch 3>$null } | Should -Throw '*is dead*'
         Get-Content summaries | Should -BeLike "Nightly import: $Summary*"
+    }
+
+    It 'retries one cause, and cancels the rest' -Tag InProcess {
+        Get-WiberHandler | Unregister-WiberHandler
+        Remove-Item fixed -ErrorAction Ignore
+        Set-Content customers.csv 'Customer,Amount', 'a,1', 'b,2', 'c,3'
+        Set-Content Send-Summary.ps1 'Add-Content summaries $args'
+        Set-Content Import-Row.ps1 @'
+param([psobject] $Row)
+if ($Row.Amount -eq 3) { throw 'closed' }
+if (-not (Test-Path fixed)) { throw 'no account' }
+'@
+        Set-Content workers.ps1 ($workers -replace '.* -Problem .*')
+        Invoke-Expression ($install -replace 'Install-WiberWorker .*') 3>$null | Out-Null
+        $null = ./workers.ps1 3>$null
+        { Invoke-Expression $watch 3>$null } | Should -Throw '*3 dead*'
+        Set-Content fixed ''
+
+        $ConfirmPreference = 'None'
+        $causes = (Invoke-Expression $retryCause 3>$null).Where({ $_ -is [Wiber.PowerShell.Jobs.WiberJobCause] })
+
+        $causes.Jobs | Should -Be 2, 1
+        { Wait-WiberJob -Run nightly 3>$null } | Should -Throw '*is cancelled: 1 cancelled, 4 done*'
     }
 }
