@@ -129,6 +129,9 @@ internal sealed class PipelineInput
             "Wiber.PowerShell.Handlers.WiberHandler" => ObjectKind.Handler,
             "Wiber.PowerShell.Tokens.WiberToken" or "Wiber.PowerShell.Tokens.WiberNewToken" => ObjectKind.Token,
             "Wiber.PowerShell.Tokens.WiberQuota" => ObjectKind.Token,
+
+            // Jobs are piped by the thousand, and PowerShell creates all properties of an object to enumerate them.
+            "Wiber.PowerShell.Jobs.WiberJob" => ObjectKind.Other,
             _ => input.Properties.Take(2).ToArray() is [{ Name: "Config" }] ? ObjectKind.Cluster : ObjectKind.Other,
         };
 }
