@@ -316,7 +316,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public object?[]? ExtraArgument
     {
         get => null;
-        set => UnknownArguments.Reject(this, value, Culture is null ? null : "-Culture requires -FilePath instead of a script block.");
+        set => UnknownArguments.Reject(
+            this, value, Culture is not null && FilePath is null ? "-Culture requires -FilePath instead of a script block." : null);
     }
 
     private bool IsQueue => Group.Length == 0;

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using Wiber.Client.Consuming;
 
 namespace Wiber.PowerShell.Pipeline;
 
@@ -51,10 +52,10 @@ internal sealed class PipelinePump(Action cancel) : IDisposable
         {
             Await((Task)work);
         }
-        catch when (work is { IsCompletedSuccessfully: true, Result: IAsyncDisposable unclaimed })
+        catch when (work is { IsCompletedSuccessfully: true, Result: GroupConsumer unclaimed })
         {
-            // The pipeline stopped while writing, so the caller never receives the result. A consumer would stay in its group.
-            Task.Run(() => unclaimed.DisposeAsync().AsTask()).GetAwaiter().GetResult();
+            // The pipeline stopped while writing, so the caller never receives the consumer, which would stay in its group.
+            Task.Run(() => unclaimed.CloseAsync(RequestLimits.WaitMax).AsTask()).GetAwaiter().GetResult();
             throw;
         }
 

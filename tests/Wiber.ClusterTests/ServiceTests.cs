@@ -81,7 +81,7 @@ public sealed partial class ServiceTests : IDisposable
         }
     }
 
-    [ProgramFact("curl")]
+    [ProgramFact("curl", "sh", "kill")]
     public async Task The_samples_respond_as_the_guide_shows()
     {
         string[] parts = File.ReadAllText(GuideHosts.PlaceOf("ServicesGuide")).Split("dotnet run --project samples/")[1..];

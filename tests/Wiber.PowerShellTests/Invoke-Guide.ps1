@@ -151,7 +151,7 @@ $rules = [ordered]@{
 # The tests that compare the output which this script does not. A pattern matches "page: the first line of the output".
 # A pattern for a whole page may match nothing.
 $comparedBy = [ordered]@{
-    '^dotnet: '                            = 'CSharpExampleTests'
+    '^dotnet: stored at '                  = 'CSharpExampleTests'
     '^http: "(payload|attempts)":'         = 'DocumentedCurlTests'
     '^jobs: TimeZone: '                    = 'Runs.Tests.ps1'
     '^monitor: QUEUE '                     = 'ScreenTests'
@@ -159,7 +159,7 @@ $comparedBy = [ordered]@{
     '^outbox: number '                     = 'Manual.Tests.ps1'
     '^recovery: (\S+backup: |2 clusters )' = 'RecoveryGuideTests'
     '^security: denied '                   = 'DocumentedAuditTests'
-    '^services: '                          = 'ServiceTests'
+    '^services: (\{"|2027-01$)'            = 'ServiceTests'
     '^testing: Describing '                = 'Testing.Tests.ps1'
 }
 

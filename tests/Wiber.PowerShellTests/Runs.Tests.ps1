@@ -192,6 +192,7 @@ while ($Row.Amount -eq 1000 -and -not (Test-Path killed)) { Set-Content halfway 
 
         # The page shows a run that the schedule has started, on a server in UTC.
         $shown = $shown -replace 'nightly@\w+', 'nightly@2027-01-03T02:00:00Z' -replace 'TimeZone: .*', 'TimeZone: UTC'
+        $shown = $shown -replace 'first\.ps1: line 7', 'workers.ps1: line 6'    # The rows can die before the first worker is killed.
         Assert-Output (Get-GuideBlock jobs.md text) ($shown -replace ', .*[\\/]nightly[\\/]', ', /srv/nightly/')
 
         Set-Content fixed ''

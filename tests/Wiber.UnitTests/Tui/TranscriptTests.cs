@@ -30,6 +30,19 @@ public sealed class TranscriptTests
         Assert.All(lines, line => Assert.InRange(TextColumns.Width(line), 0, width));
     }
 
+    [Theory]
+    [InlineData("done", 80, "sent")]
+    [InlineData("dead", 80, "since")]
+    [InlineData("done", null, "since")]
+    public void A_publish_time_is_labelled_as_sent_unless_a_script_reads_it(string state, int? width, string label)
+    {
+        var job = new QueueJob { Queue = "mail", Topic = "mail", State = state, Since = SampleNight.Now };
+
+        string[] labels = [.. JobsText.ToDetails(job, new Palette(false, width)).Select(line => line.Split(' ')[0])];
+
+        Assert.Equal(label, Assert.Single(labels, each => each is "sent" or "since"));
+    }
+
     [Fact]
     public async Task The_first_help_is_one_short_screen_and_the_whole_help_has_every_command()
     {
