@@ -12,8 +12,8 @@ Describe 'The recipe of the manual' {
 
         # The same test again on the same cluster, for a program that sends too few messages.
         $lossy = $recipe.Substring($recipe.IndexOf('Describe')) -creplace 'orders', 'lossy' -replace '1\.\.200', '1..3' -replace '30s', '1s'
-        $handlers = [regex]::Match($page, '(?s)```powershell\r?\n(Describe.*?)```').Groups[1].Value
-        Set-Content $file $recipe, $handlers, $lossy
+        $fullDisk, $handlers = [regex]::Matches($page, '(?s)```powershell\r?\n(Describe.*?)```').ForEach({ $_.Groups[1].Value })
+        Set-Content $file $recipe, $handlers, $lossy, $fullDisk
 
         # Where Install-PSResource puts modules, they are found by name.
         $pester = (Get-Module Pester).Path
@@ -24,7 +24,7 @@ Describe 'The recipe of the manual' {
             `$result = Invoke-Pester '$file' -PassThru -Output Detailed
             "passed `$(`$result.PassedCount) failed `$(`$result.FailedCount): `$(`$result.Failed.ErrorRecord)"
 "@
-        $said[-1] | Should -Match '^passed 3 failed 1: only [0-3] lossy arrived' -Because ($said -join "`n")
+        $said[-1] | Should -Match '^passed 4 failed 1: only [0-3] lossy arrived' -Because ($said -join "`n")
 
         $shown = [regex]::Match($page, '(?s)```text(.*?)…').Groups[1].Value -replace '\s+', ' '
         $shown | Should -Not -BeNullOrEmpty
