@@ -427,11 +427,13 @@ Describe 'A connection' {
 
     It 'is forgotten' {
         Push-Location $TestDrive
+        Set-Content cluster.toml "[cluster]`nname = `"another`"`n[[node]]`nid = `"local`"`nhost = `"127.0.0.1`"`nport = 1`n"
         try {
             Disconnect-WiberCluster
-            { Get-WiberNode -ErrorAction Stop } | Should -Throw -ErrorId 'InvalidConfig,*'
+            (Get-WiberNode -ErrorAction Stop).Id | Should -Be 'local'
         }
         finally {
+            Remove-Item cluster.toml
             Pop-Location
             Connect-WiberCluster -Config $cluster.Config
         }
