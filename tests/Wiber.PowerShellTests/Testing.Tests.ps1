@@ -12,8 +12,8 @@ Describe 'The recipe of the manual' {
 
         # The same test again on the same cluster, for a program that sends too few messages.
         $lossy = $recipe.Substring($recipe.IndexOf('Describe')) -creplace 'orders', 'lossy' -replace '1\.\.200', '1..3' -replace '30s', '1s'
-        $fullDisk, $handlers = [regex]::Matches($page, '(?s)```powershell\r?\n(Describe.*?)```').ForEach({ $_.Groups[1].Value })
-        Set-Content $file $recipe, $handlers, $lossy, $fullDisk
+        $examples = [regex]::Matches($page, '(?s)```powershell\r?\n(Describe.*?)```').ForEach({ $_.Groups[1].Value })
+        Set-Content $file @($recipe; $examples; $lossy)
 
         # Where Install-PSResource puts modules, they are found by name.
         $pester = (Get-Module Pester).Path
