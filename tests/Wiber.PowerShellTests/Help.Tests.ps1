@@ -65,7 +65,8 @@ BeforeAll {
         if ($Code -match '(shop|local)/') {
             Remove-Item shop, local -Recurse -Force -ErrorAction Ignore
             if ($Name -ne 'New-WiberCluster') {
-                New-WiberCluster 127.0.0.1, 127.0.0.2 -Config shop/cluster.toml -Port 19301 | Out-Null
+                # This port and its peer port are below the range of FreePorts, from which concurrent tests pick theirs.
+                New-WiberCluster 127.0.0.1, 127.0.0.2 -Config shop/cluster.toml -Port 12301 | Out-Null
                 New-WiberCluster -Config local/cluster.toml
                 New-WiberCertificate -EnableTls -Config local/cluster.toml | Out-Null
             }
