@@ -13,14 +13,28 @@ using Wiber.UnitTests.Api.OpenApi;
 namespace Wiber.UnitTests.Released;
 
 /// <summary>
-/// Goal: a program written against a release works in every later build. Method: what releases offered stands in the files beside
-/// this one, a name a line; each must still be there. The files only grow: before a release, WIBER_RELEASED=add writes what is new
-/// into them. What Wiber.Client offers is held by its PublicAPI.Shipped.txt.
+/// Goal: a later build offers every name of the last release, unless the changelog has an upgrade step that names it. Method: the
+/// files beside this one list the released names, one on each line, and WIBER_RELEASED=record rewrites them for a new release. The
+/// analyzer holds the libraries to their PublicAPI.Shipped.txt, except for the lines that PublicAPI.Unshipped.txt marks as removed.
 /// </summary>
 public sealed class ReleasedSurfaceTests(SingleNode node) : IClassFixture<SingleNode>
 {
     private const string Switch = "WIBER_RELEASED";
-    private const string Add = "add";
+    private const string Record = "record";
+
+    private static readonly string Root = Path.Combine(Folder(), "..", "..", "..");
+    private static readonly UpgradeSteps Steps = new(File.ReadAllText(Path.Combine(Root, "CHANGELOG.md")));
+
+    [Theory]
+    [InlineData("Wiber.Client")]
+    [InlineData("extensions/Hosting")]
+    [InlineData("extensions/Testing")]
+    public void The_changelog_names_every_member_that_a_library_has_removed(string project)
+    {
+        IEnumerable<string> removed = File.ReadLines(Path.Combine(Root, project, "PublicAPI.Unshipped.txt"))
+            .Where(line => line.StartsWith("*REMOVED*", StringComparison.Ordinal));
+        Assert.Empty(Steps.FindUnnamed(removed.Select(UpgradeSteps.NameOfMember)));
+    }
 
     [Fact]
     public void The_console_has_every_released_verb_argument_and_option() =>
@@ -84,15 +98,15 @@ public sealed class ReleasedSurfaceTests(SingleNode node) : IClassFixture<Single
     private static void Hold(string file, IEnumerable<string> offered)
     {
         string? mode = Environment.GetEnvironmentVariable(Switch);
-        Assert.True(mode is null or "" or Add, $"{Switch} is '{mode}', but can only be '{Add}'");
+        Assert.True(mode is null or "" or Record, $"{Switch} is '{mode}', but can only be '{Record}'");
         string path = Path.Combine(Folder(), file);
         string[] released = File.Exists(path) ? File.ReadAllLines(path) : [];
         string[] current = [.. offered.Distinct()];
         Assert.NotEmpty(current);
-        Assert.Empty(released.Except(current));
-        if (mode == Add)
+        Assert.Empty(Steps.FindUnnamed(released.Except(current)));
+        if (mode == Record)
         {
-            File.WriteAllText(path, string.Concat(released.Union(current).Order(StringComparer.Ordinal).Select(line => $"{line}\n")));
+            File.WriteAllText(path, string.Concat(current.Order(StringComparer.Ordinal).Select(line => $"{line}\n")));
         }
 
         Assert.NotEmpty(File.ReadAllLines(path));
