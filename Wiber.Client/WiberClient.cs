@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Files;
 using Wiber.Client.Messages;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
@@ -137,6 +138,8 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
     internal TimeSpan TransferDuration =>
         _options.Deadline / 4 is { Ticks: > 0 } share && share < TransferSizer.Target ? share : TransferSizer.Target;
 
+    internal string? BaseDirectory => _options.BaseDirectory;
+
     /// <summary>Uses a new <see cref="ProducerId"/> for later publishes. Publishes in flight keep theirs.</summary>
     public void RenewProducerId() => Interlocked.Exchange(ref _window, new PublishWindow()).Retire();
 
@@ -156,7 +159,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
     /// <summary>Whom a cluster's nodes are trusted by that is known by addresses; null for whom the system trusts.</summary>
     private static SslClientAuthenticationOptions? TrustOf(WiberClientOptions? options)
     {
-        string? path = options?.CertificateAuthority ?? Environment.GetEnvironmentVariable(AuthorityVariable);
+        string? path = options?.CertificateAuthority ?? PathVariable.Read(AuthorityVariable, options?.BaseDirectory);
         return string.IsNullOrEmpty(path) ? null : TrustedAuthority.ClientOptionsOf(path);
     }
 
@@ -289,6 +292,11 @@ public sealed record WiberClientOptions
     /// The Kafka cluster that who answers speaks for, and which takes messages encoded and not in JSON; null for Wiber's nodes.
     /// </summary>
     internal string? Kafka { get; init; }
+
+    /// <summary>
+    /// The folder of relative paths in WIBER_CA and WIBER_TOKEN_FILE, or null for the process's. PowerShell's location is not the process's.
+    /// </summary>
+    internal string? BaseDirectory { get; init; }
 
     /// <summary>Receives a line a minute, on any thread, while the token's publish rate or ended secret delays calls.</summary>
     internal Action<string>? ReportThrottling { get; init; }

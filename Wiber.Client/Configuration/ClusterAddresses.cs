@@ -11,9 +11,14 @@ namespace Wiber.Client.Configuration;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClusterAddresses
 {
+    private const int DefaultPort = 9101;
+
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Parses comma-separated addresses such as <c>https://a:9101,https://b:9101</c>. Each may have a path prefix.</summary>
+    /// <summary>
+    /// Parses comma-separated addresses such as <c>https://a:9101,https://b:9101</c>. Each may have a path prefix. An address with
+    /// neither a port nor a prefix uses port 9101.
+    /// </summary>
     /// <returns>False if the text does not begin with http:// or https://, and so is a path.</returns>
     /// <exception cref="ClusterConfigException">An address is invalid.</exception>
     public static bool TryParse(string? text, [NotNullWhen(true)] out IReadOnlyList<Uri>? addresses)
@@ -28,11 +33,8 @@ public static class ClusterAddresses
         var found = new List<Uri>();
         foreach (string part in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
-            found.Add(Uri.TryCreate(part, UriKind.Absolute, out Uri? address)
-                && address is { Scheme: "http" or "https", Query: "", Fragment: "", UserInfo: "" }
-                    ? address
-                    : throw new ClusterConfigException(
-                        part, null, null, "not a node address; specify addresses such as https://a:9101,https://b:9101"));
+            found.Add(ParseAddress(part) ?? throw new ClusterConfigException(
+                part, null, null, "not a node address; specify addresses such as https://a:9101,https://b:9101"));
         }
 
         addresses = found;
@@ -66,7 +68,7 @@ public static class ClusterAddresses
 
         // No directory has this name, so nothing on this machine is mistaken for a node's files.
         string nowhere = Path.Combine(Path.GetTempPath(), $"wiber-remote-{Guid.NewGuid():N}");
-        bool hasToken = !string.IsNullOrEmpty(options.Token ?? ApiToken.FromEnvironment());
+        bool hasToken = !string.IsNullOrEmpty(options.Token ?? ApiToken.FromEnvironment(options.BaseDirectory, out _));
         IEnumerable<NodeConfig> members = (responses.MaxBy(each => each.Status.CommitIndex).Status.Members ?? [])
             .Select(member => ToNode(member, addresses));
 
@@ -140,8 +142,25 @@ public static class ClusterAddresses
             FilePath = Format(addresses),
         };
 
-    private static string Format(IEnumerable<Uri> addresses) =>
-        string.Join(',', addresses.Select(NodeAddress.Format));
+    /// <summary>Returns null if the text is not an HTTP address. Only a proxy has a path prefix, and it listens on its scheme's port.</summary>
+    internal static Uri? ParseAddress(string text)
+    {
+        if (!Uri.TryCreate(text, UriKind.Absolute, out Uri? address)
+            || address is not { Scheme: "http" or "https", Query: "", Fragment: "", UserInfo: "" })
+        {
+            return null;
+        }
+
+        bool needsPort = LacksPort(address) && !text.TrimEnd('/').EndsWith($":{address.Port}", StringComparison.Ordinal);
+        return needsPort ? new UriBuilder(address) { Port = DefaultPort }.Uri : address;
+    }
+
+    /// <summary>Formats addresses so that <see cref="TryParse"/> returns them unchanged.</summary>
+    internal static string Format(IEnumerable<Uri> addresses, string separator = ",") => string.Join(
+        separator,
+        addresses.Select(NodeAddress.Normalize).Select(each => NodeAddress.Format(each) + (LacksPort(each) ? $":{each.Port}" : "")));
+
+    private static bool LacksPort(Uri address) => address.IsDefaultPort && address.AbsolutePath == "/";
 
     private static NodeConfig ToNode(ClusterMember member, IReadOnlyList<Uri> addresses) =>
         ToNode(member.Id, member.Url?.IdnHost ?? member.Host, member.Url?.Port ?? member.Port, addresses);

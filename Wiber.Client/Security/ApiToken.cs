@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Text;
+using Wiber.Client.Files;
 using Wiber.Client.Text;
 
 namespace Wiber.Client.Security;
@@ -49,14 +50,18 @@ public static class ApiToken
     /// if neither is set.
     /// </summary>
     /// <exception cref="SecurityFileException">The file cannot be read or is world-readable.</exception>
-    public static string? FromEnvironment() => FromEnvironment(out _);
+    public static string? FromEnvironment() => FromEnvironment(baseDirectory: null, out _);
 
-    internal static string? FromEnvironment(out string? path)
+    internal static string? FromEnvironment(string? baseDirectory, out string? path)
     {
         path = null;
-        return Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } token ? token.Trim()
-            : (path = Environment.GetEnvironmentVariable(FileVariable)) is { Length: > 0 } ? ReadFile(path)
-            : null;
+        if (Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } token)
+        {
+            return token.Trim();
+        }
+
+        path = PathVariable.Read(FileVariable, baseDirectory);
+        return path is null ? null : ReadFile(path);
     }
 
     /// <summary>Reads a file that contains only a token.</summary>

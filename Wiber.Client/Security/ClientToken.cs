@@ -21,7 +21,7 @@ internal sealed class ClientToken(string? token, string? path = null)
     /// <exception cref="SecurityFileException">The token file is unusable.</exception>
     public static ClientToken Find(WiberClientOptions options, ClusterConfig? config) =>
         options.Token is { } own ? new(own, options.TokenPath)
-        : ApiToken.FromEnvironment(out string? file) is { } inherited ? new(inherited, file)
+        : ApiToken.FromEnvironment(options.BaseDirectory, out string? file) is { } inherited ? new(inherited, file)
         : ClientLogin.Find(config) is { } login ? new(login, ClientLogin.PathOf(config!))
         : new(null);
 

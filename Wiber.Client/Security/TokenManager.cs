@@ -257,7 +257,7 @@ public sealed partial class TokenManager(WiberClient client, ClusterConfig? conf
             return false;
         }
 
-        bool isBootstrap = !survey.RequiresTokens && File.Exists(path) && ApiToken.FromEnvironment() is not null;
+        bool isBootstrap = !survey.RequiresTokens && File.Exists(path) && ApiToken.FromEnvironment(client.BaseDirectory, out _) is not null;
         return !client.HasToken || isBootstrap
             || config.Nodes.Any(node => LocalCluster.IsLocal(node) && !LocalCluster.IsInstalledElsewhere(node));
     }

@@ -41,15 +41,18 @@ public static class Quantity
         return size == 1 ? $"{number} B" : $"{number} {unit}iB";
     }
 
-    /// <summary>Tries to parse a duration as milliseconds. A unit is required, except for 0.</summary>
-    public static bool TryParseTime(string text, out long ms) => TryParse(text, Times, out ms) || (text == "0" && ms == 0);
-
     /// <summary>
-    /// Explains a duration with a capital M, which means minutes here and months elsewhere. Returns null for other text.
+    /// Tries to parse a duration as milliseconds. A unit is required, except for 0. A capital M is rejected, because it can mean months.
     /// </summary>
-    internal static string? FindAmbiguity(string? text) =>
-        text is [.. var number, 'M'] && TryParseTime(text, out long ms) && ms > 0
-        ? $"\"{text}\" could mean minutes or months; write {number}m for minutes, or {ms / 60_000 * 30}d for months of 30 days"
+    public static bool TryParseTime(string text, out long ms)
+    {
+        ms = 0;
+        return text == "0" || (!text.EndsWith('M') && TryParse(text, Times, out ms));
+    }
+
+    /// <summary>Returns the error for a duration with a capital M, or null for other text.</summary>
+    internal static string? FindAmbiguity(string? text) => text is [.. var number, 'M'] && ushort.TryParse(number, out ushort months)
+        ? $"\"{text}\" could mean minutes or months; write {number}m for minutes, or {months * 30}d for months of 30 days"
         : null;
 
     /// <summary>Tries to parse a size as bytes. A number without a unit means bytes.</summary>

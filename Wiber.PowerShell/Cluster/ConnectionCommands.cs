@@ -50,7 +50,10 @@ public sealed class ConnectWiberClusterCommand : ClusterCommand
 
     private readonly ConnectionAttempt _attempt = new("Connect-WiberCluster");
 
-    /// <summary>Specifies node addresses, such as http://10.0.0.1:9101 or 10.0.0.1:9101. A host without a port uses port 9101.</summary>
+    /// <summary>
+    /// Specifies node addresses, such as https://10.0.0.1:9101 or 10.0.0.1. An address without a port or a path uses port 9101. One without
+    /// a scheme uses https if $env:WIBER_CA is set, and otherwise http.
+    /// </summary>
     [Parameter(Position = 0, ParameterSetName = ByUri)]
     [NodeUriTransformation]
     [ValidateNotNullOrEmpty]

@@ -52,10 +52,10 @@ public abstract class Completer : IArgumentCompleter
         try
         {
             // Only this thread knows the session.
-            (ClusterTarget target, string? token) = FindTarget(bound);
+            (ClusterTarget target, WiberClientOptions options) = FindTarget(bound);
 
             // On another thread, for reading a file may take as long as it wants.
-            Task<IReadOnlyList<string>> finding = Task.Run(() => FindInTimeAsync(target, token, bound));
+            Task<IReadOnlyList<string>> finding = Task.Run(() => FindInTimeAsync(target, options, bound));
             return finding.Wait(Patience) ? finding.Result : [];
         }
         catch (Exception)
@@ -65,8 +65,8 @@ public abstract class Completer : IArgumentCompleter
         }
     }
 
-    /// <summary>The cluster that the command would work with, were it run now, and the token that it would show.</summary>
-    private static (ClusterTarget Cluster, string? Token) FindTarget(IDictionary? bound)
+    /// <summary>Returns the cluster and the credentials that the command would use if it ran now.</summary>
+    private static (ClusterTarget Cluster, WiberClientOptions Options) FindTarget(IDictionary? bound)
     {
         // PowerShell does not move its process to the folder in which the session is; only the session knows where it is.
         using var shell = System.Management.Automation.PowerShell.Create(RunspaceMode.CurrentRunspace);
@@ -75,18 +75,18 @@ public abstract class Completer : IArgumentCompleter
             .Invoke<PSObject?>();
         var session = (PathIntrinsics)answers[0]!.BaseObject;
         var token = (bound?["Token"] ?? answers[1]?.BaseObject) as SecureString;
+        string folder = session.CurrentFileSystemLocation.ProviderPath;
         ClusterTarget cluster = bound?["Config"] as string is { Length: > 0 } named
             ? Session.Resolve(named, session.GetUnresolvedProviderPathFromPSPath)
-            : Session.ResolveDefault(session.CurrentFileSystemLocation.ProviderPath);
-        return (cluster, ClusterCommand.Reveal(token));
+            : Session.ResolveDefault(folder);
+        return (cluster, new WiberClientOptions { Token = ClusterCommand.Reveal(token), BaseDirectory = folder });
     }
 
-    private async Task<IReadOnlyList<string>> FindInTimeAsync(ClusterTarget target, string? token, IDictionary? bound)
+    private async Task<IReadOnlyList<string>> FindInTimeAsync(ClusterTarget target, WiberClientOptions options, IDictionary? bound)
     {
         using var patience = new CancellationTokenSource(Patience);
         using ClusterConnection connection = ClusterConnection.Open(
-            target,
-            new WiberClientOptions { CallTimeout = Patience, AttemptTimeout = Patience, ConnectTimeout = Patience, Token = token });
+            target, options with { CallTimeout = Patience, AttemptTimeout = Patience, ConnectTimeout = Patience });
         IEnumerable<string> names = await FindAsync(
             connection.Client, connection.Config, bound ?? new Hashtable(), patience.Token).ConfigureAwait(false);
         return names.Order(StringComparer.Ordinal).ToArray();

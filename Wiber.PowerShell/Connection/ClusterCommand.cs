@@ -180,7 +180,7 @@ public abstract class ClusterCommand : WiberCommand
         {
             var options = new WiberClientOptions
             {
-                Report = Detail, ReportThrottling = Warn, Token = Reveal(Token), UsesShellRemedies = true,
+                Report = Detail, ReportThrottling = Warn, Token = Reveal(Token), UsesShellRemedies = true, BaseDirectory = CurrentFolder,
             };
             return Timeout is not null || MyInvocation.BoundParameters.ContainsKey(nameof(RequestTimeout))
                 ? options with { CallTimeout = (TimeSpan)(Timeout ?? RequestTimeout) }

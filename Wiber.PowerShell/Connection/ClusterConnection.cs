@@ -142,7 +142,7 @@ internal sealed record ClusterTarget
     {
         ConfigPath = configPath;
         Nodes = nodes;
-        _text = configPath ?? string.Join(", ", nodes.Select(node => node.GetLeftPart(UriPartial.Path).TrimEnd('/')));
+        _text = configPath ?? ClusterAddresses.Format(nodes, ", ");
     }
 
     private ClusterTarget(KafkaPlace kafka)

@@ -18,8 +18,8 @@ internal sealed class PooledConnection
 
         // Each file is watched before it is read, so no change can be missed.
         Watch(target.ConfigPath);
-        Watch(Environment.GetEnvironmentVariable(ApiToken.FileVariable));
-        Watch(Environment.GetEnvironmentVariable(WiberClient.AuthorityVariable));
+        Watch(PathVariable.Read(ApiToken.FileVariable, options.BaseDirectory));
+        Watch(PathVariable.Read(WiberClient.AuthorityVariable, options.BaseDirectory));
         options = options with { Report = line => Report?.Invoke(line), ReportThrottling = line => ReportThrottling?.Invoke(line) };
         Connection = ClusterConnection.Open(target, options, config =>
         {

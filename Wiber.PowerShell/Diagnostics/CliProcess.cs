@@ -18,6 +18,7 @@ internal sealed class CliProcess
     public CliProcess(ClusterConnection connection, string command)
         : this(command, "--config", connection.Kafka is null ? connection.ConfigOrAddresses : connection.RequireConfig().FilePath)
     {
+        _start.WorkingDirectory = connection.Options.BaseDirectory;
         if (connection.Options.Token is { } token)
         {
             _start.Environment[ApiToken.Variable] = token;

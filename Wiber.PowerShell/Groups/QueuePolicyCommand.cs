@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Management.Automation;
 using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Completion;
@@ -43,7 +42,7 @@ public abstract class QueuePolicyCommand : ClusterCommand
     /// dead jobs never expire. A new topic has 7d, and an existing one keeps its retention.
     /// </summary>
     [Parameter]
-    [ValidateNotNullOrEmpty]
+    [AgeTransformation]
     [ArgumentCompleter(typeof(AgeCompleter))]
     public object? Retention { get; set; }
 
@@ -95,7 +94,7 @@ public abstract class QueuePolicyCommand : ClusterCommand
             PauseMs = (int?)ToMilliseconds(Pause),
             PauseMsMax = (int?)ToMilliseconds(LongestPause),
             TimeLimitMs = ToMilliseconds(TimeLimit),
-            RetentionMs = Retention is null ? null : ToMilliseconds(ReadRetention(Argument.Unwrap(Retention))),
+            RetentionMs = ToMilliseconds(Retention),
             KeepOutput = IsSpecified(nameof(KeepOutput)) ? KeepOutput.IsPresent : null,
             RateLimit = RateLimit is null || JobRate.TryParse(RateLimit, out _) ? RateLimit : throw CommandException.InvalidArgument(
                 $"invalid -RateLimit {RateLimit}: {JobRate.Expected}", "Specify a number, a slash and a period.", RateLimit),
@@ -116,14 +115,4 @@ public abstract class QueuePolicyCommand : ClusterCommand
 
     /// <summary>Rounds up, because 0 means no limit.</summary>
     private static long? ToMilliseconds(object? value) => value is TimeSpan time ? (long)Math.Ceiling(time.TotalMilliseconds) : null;
-
-    private static TimeSpan ReadRetention(object? value)
-    {
-        AgeTransformationAttribute.RequireClearUnit(value);
-        bool isNumber = double.TryParse(Convert.ToString(value, CultureInfo.InvariantCulture), CultureInfo.InvariantCulture, out _);
-        return DurationTransformationAttribute.TryRead(value, out TimeSpan retention) && (!isNumber || retention == TimeSpan.Zero)
-            ? retention
-            : throw CommandException.InvalidArgument(
-                $"-Retention {value} is not a duration with a unit, such as 12h or 7d", "Add a unit, or specify 0 for no limit.", value);
-    }
 }

@@ -1,7 +1,9 @@
 using System.Collections;
 using System.Globalization;
 using System.Management.Automation;
+using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Configuration;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Errors;
 
@@ -14,10 +16,6 @@ namespace Wiber.PowerShell.Parameters;
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class DurationTransformationAttribute : ArgumentTransformationAttribute
 {
-    /// <summary>A transformation has no access to its cmdlet, but runs on the same thread.</summary>
-    [ThreadStatic]
-    private static string? _ambiguity;
-
     /// <inheritdoc/>
     public override object Transform(EngineIntrinsics engineIntrinsics, object inputData) =>
         Read(Argument.Unwrap(inputData));
@@ -27,18 +25,7 @@ public sealed class DurationTransformationAttribute : ArgumentTransformationAttr
     internal static TimeSpan Read(object? value) => TryRead(value, out TimeSpan duration)
         ? duration
         : throw new ArgumentTransformationMetadataException(
-            $"\"{value}\" is not a duration such as 5 (seconds), 500ms, 90s, 30m, 12h or 7d");
-
-    /// <summary>Returns a warning if a duration that was read since the last call has an ambiguous unit.</summary>
-    internal static string? TakeWarning() =>
-        Interlocked.Exchange(ref _ambiguity, null) is { } ambiguity ? $"The duration is used as minutes, but {ambiguity}." : null;
-
-    /// <summary>Reads a duration with a unit as milliseconds.</summary>
-    internal static bool TryParse(string text, out long ms)
-    {
-        _ambiguity ??= Quantity.FindAmbiguity(text);
-        return Quantity.TryParseTime(text, out ms);
-    }
+            Quantity.FindAmbiguity(value as string) ?? $"\"{value}\" is not a duration such as 5 (seconds), 500ms, 90s, 30m, 12h or 7d");
 
     /// <summary>Reads a duration; a number is seconds.</summary>
     internal static bool TryRead(object? value, out TimeSpan duration)
@@ -48,7 +35,7 @@ public sealed class DurationTransformationAttribute : ArgumentTransformationAttr
             case TimeSpan given:
                 duration = given;
                 return true;
-            case string text when TryParse(text, out long ms):
+            case string text when Quantity.TryParseTime(text, out long ms):
                 return TryMilliseconds(ms, out duration);
             case string text when text.Contains(':', StringComparison.Ordinal):
                 return TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out duration);
@@ -70,28 +57,27 @@ public sealed class DurationTransformationAttribute : ArgumentTransformationAttr
     }
 }
 
-/// <summary>Takes a duration, but keeps an ambiguous number unconverted, so that the cmdlet can warn about it.</summary>
+/// <summary>Takes the age at which data is deleted. It needs a unit, because a bare number may have been meant as days.</summary>
 [AttributeUsage(AttributeTargets.Property)]
 internal sealed class AgeTransformationAttribute : ArgumentTransformationAttribute
 {
     /// <inheritdoc/>
-    public override object Transform(EngineIntrinsics engineIntrinsics, object inputData)
+    public override object Transform(EngineIntrinsics engineIntrinsics, object inputData) => Read(Argument.Unwrap(inputData));
+
+    /// <exception cref="CommandException">The value is neither a duration with a unit nor 0.</exception>
+    internal static TimeSpan Read(object? value)
     {
-        object? value = RequireClearUnit(Argument.Unwrap(inputData));
-        return value is not null && IsAmbiguous(value) ? value : DurationTransformationAttribute.Read(value);
+        bool isNumber = double.TryParse(Convert.ToString(value, CultureInfo.InvariantCulture), CultureInfo.InvariantCulture, out _);
+        if (DurationTransformationAttribute.TryRead(value, out TimeSpan age) && (!isNumber || age == TimeSpan.Zero))
+        {
+            return age;
+        }
+
+        throw CommandException.InvalidArgument(
+            Quantity.FindAmbiguity(value as string) ?? $"\"{value}\" is not a duration with a unit, such as 90s, 12h or 7d",
+            "Add a unit, or specify 0.",
+            value);
     }
-
-    /// <summary>Data is deleted at this age, so a warning about its unit would come too late.</summary>
-    /// <exception cref="CommandException">The unit is ambiguous.</exception>
-    internal static object? RequireClearUnit(object? value) => Quantity.FindAmbiguity(value as string) is { } ambiguity
-        ? throw CommandException.InvalidArgument(ambiguity, "Use m for minutes, or d for days.", value)
-        : value;
-
-    /// <summary>Whether a value is a number without a unit, by which the user may have meant days or milliseconds.</summary>
-    internal static bool IsAmbiguous(object? value) =>
-        double.TryParse(Convert.ToString(value, CultureInfo.InvariantCulture), NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
-        && number > 0
-        && DurationTransformationAttribute.TryRead(value, out _);
 }
 
 /// <summary>Converts a rate such as 10mbit, or a number, to bits per second.</summary>
@@ -155,7 +141,8 @@ public sealed class InstantTransformationAttribute : ArgumentTransformationAttri
         return TryRead(value, DateTimeOffset.UtcNow, out DateTimeOffset time)
             ? time
             : throw new ArgumentTransformationMetadataException(
-                $"\"{value}\" is not a timestamp such as 2026-01-31T12:00:00Z, or an age such as 90s or 2h");
+                Quantity.FindAmbiguity(value as string)
+                    ?? $"\"{value}\" is not a timestamp such as 2026-01-31T12:00:00Z, or an age such as 90s or 2h");
     }
 
     /// <summary>Reads a time; how long ago counts from now.</summary>
@@ -172,7 +159,7 @@ public sealed class InstantTransformationAttribute : ArgumentTransformationAttri
             case TimeSpan ago:
                 time = now - ago;
                 return true;
-            case string text when DurationTransformationAttribute.TryParse(text, out long ms):
+            case string text when Quantity.TryParseTime(text, out long ms):
                 time = now - TimeSpan.FromMilliseconds(ms);
                 return true;
             case string text:
@@ -199,8 +186,6 @@ public sealed class InstantTransformationAttribute : ArgumentTransformationAttri
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class NodeUriTransformationAttribute : ArgumentTransformationAttribute
 {
-    private const int PortDefault = 9101;
-
     /// <inheritdoc/>
     public override object Transform(EngineIntrinsics engineIntrinsics, object inputData)
     {
@@ -220,20 +205,16 @@ public sealed class NodeUriTransformationAttribute : ArgumentTransformationAttri
     /// <summary>Reads an address.</summary>
     internal static bool TryRead(object? value, out Uri? uri)
     {
-        string text = value?.ToString() ?? "";
-        bool hasScheme = text.Contains("://", StringComparison.Ordinal);
-        if (!System.Uri.TryCreate(hasScheme ? text : $"http://{text}", UriKind.Absolute, out uri)
-            || (uri.Scheme != System.Uri.UriSchemeHttp && uri.Scheme != System.Uri.UriSchemeHttps)
-            || uri.Host.Length == 0)
+        // A Uri has a port, which its text omits if it is the scheme's default.
+        string text = value is Uri { IsAbsoluteUri: true, Host.Length: > 0 } given ? ClusterAddresses.Format([given]) : $"{value}";
+        if (!text.Contains("://", StringComparison.Ordinal))
         {
-            uri = null;
-            return false;
+            bool hasCa = !string.IsNullOrEmpty(Environment.GetEnvironmentVariable(WiberClient.AuthorityVariable));
+            text = hasCa ? $"https://{text}" : $"http://{text}";
         }
 
-        bool hasPort = text[(text.IndexOf("://", StringComparison.Ordinal) + 1)..].TrimEnd('/').Contains(
-            $":{uri.Port}", StringComparison.Ordinal);
-        uri = new UriBuilder(uri.Scheme, uri.Host, hasPort || hasScheme ? uri.Port : PortDefault, uri.AbsolutePath).Uri;
-        return true;
+        uri = ClusterAddresses.ParseAddress(text);
+        return uri is not null;
     }
 }
 

@@ -61,7 +61,6 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     protected sealed override void BeginProcessing()
     {
         Guard(null, () => Piped = MyInvocation.ExpectingInput ? new PipelineInput(this) : null, isEnd: true);
-        AdviseOnce(DurationTransformationAttribute.TakeWarning());
         Guard(null, Begin, isEnd: true);
     }
 
@@ -70,7 +69,6 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     {
         Piped?.Bind(RelatedKind);
         ProcessInput();
-        AdviseOnce(DurationTransformationAttribute.TakeWarning());
     });
 
     /// <inheritdoc/>

@@ -2,7 +2,6 @@ using System.Management.Automation;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -13,8 +12,6 @@ namespace Wiber.PowerShell.Topics;
 /// <summary>A cmdlet that says how topics are kept.</summary>
 public abstract class TopicSettingsCommand : ClusterCommand
 {
-    private readonly HashSet<(string Name, long Ms)> _warned = [];
-
     /// <summary>
     /// Specifies the number of partitions. Messages are distributed by key. The number can be increased later, but not decreased. Default:
     /// unchanged, or for a new topic the value in cluster.toml (initially 1).
@@ -25,7 +22,7 @@ public abstract class TopicSettingsCommand : ClusterCommand
     public int? Partitions { get; set; }
 
     /// <summary>
-    /// Deletes messages older than this. Specify seconds, or a duration such as 12h or 7d. 0 means no limit. Default: unchanged, or 0 for a
+    /// Deletes messages older than this duration, which needs a unit, as in 12h or 7d. 0 means no limit. Default: unchanged, or 0 for a
     /// new topic.
     /// </summary>
     [Parameter]
@@ -123,23 +120,8 @@ public abstract class TopicSettingsCommand : ClusterCommand
             : settings;
     }
 
-    private long? ReadAgeMs(string name, object? argument)
-    {
-        AgeTransformationAttribute.RequireClearUnit(argument ?? FindColumn(name));
-        TimeSpan? age = argument is null ? ReadColumn<TimeSpan>(name) : DurationTransformationAttribute.Read(argument);
-        if (age is null)
-        {
-            return null;
-        }
-
-        long ms = (long)age.Value.TotalMilliseconds;
-        if (AgeTransformationAttribute.IsAmbiguous(argument ?? FindColumn(name)) && _warned.Add((name, ms)))
-        {
-            Advise($"{name} is {Quantity.Time(ms)}, because a number without a unit means seconds. Add a unit, as in '90s' or '7d'.");
-        }
-
-        return ms;
-    }
+    private long? ReadAgeMs(string name, object? argument) =>
+        (argument ?? FindColumn(name)) is { } age ? (long)AgeTransformationAttribute.Read(age).TotalMilliseconds : null;
 
     private bool? ReadSwitch(string name, bool isPresent) =>
         MyInvocation.BoundParameters.ContainsKey(name) ? isPresent : ReadColumn<bool>(name);
@@ -164,7 +146,6 @@ public abstract class TopicSettingsCommand : ClusterCommand
         // PowerShell converts every text to true, even "False".
         return value is null ? null
             : typeof(T) == typeof(bool) && bool.TryParse(value.ToString(), out bool flag) ? (T)(object)flag
-            : typeof(T) == typeof(TimeSpan) && DurationTransformationAttribute.TryRead(value, out TimeSpan time) ? (T)(object)time
             : typeof(T) != typeof(bool) && LanguagePrimitives.TryConvertTo(value, out T read) ? read
             : throw CommandException.InvalidArgument(
                 $"\"{value}\" is not a valid value for {name}", $"See Get-Help New-WiberTopic -Parameter {name}.", value);
@@ -300,7 +281,7 @@ public sealed class SetWiberTopicCommand : TopicSettingsCommand
 
     private bool MayDropMessages(ClusterConnection connection, string name)
     {
-        bool dropsMessages = (Retention is not null && DurationTransformationAttribute.Read(Retention) > TimeSpan.Zero)
+        bool dropsMessages = Retention is TimeSpan { Ticks: > 0 }
             || RetentionBytes > 0 || RetentionMessages > 0
             || ((Compact || DeleteFinished) && Await(token => connection.Client.GetTopicAsync(name, token)) is
                 { MessageCount: > 0, CleanupPolicy: CleanupPolicies.Delete, DeleteFinished: false });

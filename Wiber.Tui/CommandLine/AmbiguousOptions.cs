@@ -1,5 +1,4 @@
 using System.CommandLine.Parsing;
-using Wiber.Client.Text;
 
 namespace Wiber.Tui.CommandLine;
 
@@ -11,14 +10,6 @@ internal static class AmbiguousOptions
     public static IEnumerable<string> Find(CommandContext context)
     {
         CommandResult command = context.Arguments.CommandResult;
-        foreach (OptionResult option in command.Children.OfType<OptionResult>().Where(each => each.Option.HelpName == "TIME"))
-        {
-            if (option.Tokens is [var value] && Quantity.FindAmbiguity(value.Value) is { } ambiguity)
-            {
-                yield return $"{option.Option.Name} uses minutes, but {ambiguity}";
-            }
-        }
-
         if (command.Command is not Verb { DefinesJobs: true })
         {
             yield break;

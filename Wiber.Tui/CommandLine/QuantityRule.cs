@@ -68,25 +68,18 @@ internal static class NumberRule
 /// <summary>Parses times and sizes of options, with errors in the words of the user.</summary>
 internal static class QuantityRule
 {
-    /// <summary>A time in milliseconds, such as 90s, 12h or 7d; 0 is 0.</summary>
+    /// <summary>A duration in milliseconds, such as 90s, 12h, 7d or 0.</summary>
     public static Func<ArgumentResult, long?> Time(
-        string name, long msMax = long.MaxValue, string examples = "90s, 30m, 12h or 7d, or 0") => result => Limit(
-        result,
-        name,
-        Parse(result, Quantity.TryParseTime, $"{name} must be a duration such as {examples}"),
-        msMax,
-        Quantity.Time);
-
-    /// <summary>A time after which data is deleted. A warning about its unit would come too late.</summary>
-    public static Func<ArgumentResult, long?> Retention(string name, long msMax = long.MaxValue) => result =>
+        string name, long msMax = long.MaxValue, string examples = "90s, 30m, 12h or 7d, or 0") => result =>
     {
-        if (Quantity.FindAmbiguity(result.Tokens[0].Value) is not { } ambiguity)
+        if (Quantity.FindAmbiguity(result.Tokens[0].Value) is { } ambiguity)
         {
-            return Time(name, msMax)(result);
+            result.AddError($"{name} {ambiguity}");
+            return null;
         }
 
-        result.AddError($"{name} {ambiguity}");
-        return null;
+        long? ms = Parse(result, Quantity.TryParseTime, $"{name} must be a duration such as {examples}");
+        return Limit(result, name, ms, msMax, Quantity.Time);
     };
 
     /// <summary>A size in bytes, such as 512K or 10G.</summary>

@@ -16,8 +16,8 @@ internal static class MessageLine
     private const string TimeFormat = "yyyy-MM-dd HH:mm:ss.fff";
 
     /// <summary>
-    /// <c>[2026-11-21 03:04:05.123] sender: text</c>: the time in UTC, the sender left out if there is none; with control
-    /// characters written out if the line is for a terminal. In front of one that waits for its time stands where it goes, and when.
+    /// Formats a message as <c>[2026-11-21 03:04:05.123] sender: text</c>. A terminal gets local times and escaped control
+    /// characters, and other output gets UTC. A delayed message begins with its topic and due time.
     /// </summary>
     /// <param name="message">The message.</param>
     /// <param name="isForTerminal">Whether the line is for a terminal.</param>
@@ -25,29 +25,28 @@ internal static class MessageLine
     public static string Of(Message message, bool isForTerminal, bool isByTime = false)
     {
         string time = (isByTime ? message.CorrectedTimestamp : message.Timestamp) is { } timestamp
-            ? timestamp.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture)
+            ? Format(timestamp, isForTerminal)
             : "-";
         string sender = message.Sender is null ? "" : message.Sender + ": ";
         string late = isByTime && message.Late is true ? "(late) " : "";
         string due = message.Topic == PlannedDelivery.WaitingTopic && PlannedDelivery.Find(message) is { } planned
-            ? $"({planned.Topic}{Until(planned.Time)}) "
+            ? $"({planned.Topic} until {Format(planned.Time, isForTerminal)}) "
             : "";
         string text = due + late + sender + MessageText.Payload(message);
         return $"[{time}] {(isForTerminal ? TerminalText.Escape(text) : text)}";
     }
 
-    /// <summary>
-    /// Where a message is stored, such as <c>chat[0]@42 id=4711</c>; behind one that waits for its time, <c>until</c> and that in UTC.
-    /// </summary>
+    /// <summary>Formats the position of a stored message, such as <c>chat[0]@42 id=4711</c>, and its due time if it is delayed.</summary>
     public static string Of(PublishAnswer answer, bool isForTerminal)
     {
         string id = answer.Id is null ? "" : " id=" + (isForTerminal ? TerminalText.Escape(answer.Id) : answer.Id);
         string place = answer.Offset is { } offset ? $"@{offset}" : " accepted";
-        string due = answer.DeliverAt is { } time ? Until(time) : "";
+        string due = answer.DeliverAt is { } time ? $" until {Format(time, isForTerminal)}" : "";
         return $"{answer.Topic}[{answer.Partition}]{place}{id}{due}{(answer.Duplicate ? " duplicate" : "")}";
     }
 
-    private static string Until(DateTimeOffset time) => " until " + time.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture);
+    private static string Format(DateTimeOffset time, bool isLocal) =>
+        (isLocal ? time.LocalDateTime : time.UtcDateTime).ToString(TimeFormat, CultureInfo.InvariantCulture);
 }
 
 /// <summary>Documents as one line of JSON each, with letters of all languages as they are.</summary>

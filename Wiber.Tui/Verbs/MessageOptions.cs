@@ -198,7 +198,7 @@ internal sealed class FilterOptions
     /// <summary>Parses a timestamp or an age. Returns null for other text, and for an age that reaches back before the year 1.</summary>
     public static DateTimeOffset? ParseTime(string text, DateTimeOffset now) =>
         Quantity.TryParseTime(text, out long ms) && ms < now.UtcTicks / TimeSpan.TicksPerMillisecond ? now - TimeSpan.FromMilliseconds(ms)
-        : Instant.TryParseTyped(text, DateTimeStyles.AssumeUniversal, out DateTimeOffset time) ? time
+        : Instant.TryParseTyped(text, DateTimeStyles.AssumeLocal, out DateTimeOffset time) ? time
         : null;
 
     private static Option<string?> Text(string name, string helpName, string description, params string[] aliases) =>

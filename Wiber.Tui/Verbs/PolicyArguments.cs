@@ -23,7 +23,7 @@ internal sealed class PolicyArguments
     {
         Description = "Delete done jobs, their IDs and their output at this age, or never with 0. Initially 7d.",
         HelpName = "TIME",
-        CustomParser = QuantityRule.Retention("--retention", 36_500 * TimeSpan.MillisecondsPerDay),
+        CustomParser = QuantityRule.Time("--retention", 36_500 * TimeSpan.MillisecondsPerDay),
     };
 
     private readonly Option<long?> _maxRunning = new("--max-running")

@@ -66,12 +66,12 @@ internal sealed class SendOptions
 
     public Option<DateTimeOffset?> At { get; } = new("--at")
     {
-        Description = "Deliver the message at this time, such as 2026-01-31T12:00:00Z. A time without an offset is in UTC.",
+        Description = "Deliver the message at this time, such as 2026-01-31T12:00:00Z. A time without an offset is local.",
         HelpName = "TIME",
         CustomParser = result =>
         {
             string text = result.Tokens[0].Value;
-            if (Instant.TryParseTyped(text, DateTimeStyles.AssumeUniversal, out DateTimeOffset time))
+            if (Instant.TryParseTyped(text, DateTimeStyles.AssumeLocal, out DateTimeOffset time))
             {
                 return time;
             }

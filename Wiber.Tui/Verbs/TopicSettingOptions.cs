@@ -15,7 +15,7 @@ internal sealed class TopicSettingOptions
         "--retention-age",
         "TIME",
             "Delete messages older than this, such as 90s, 12h or 7d. 0 means no limit.",
-            QuantityRule.Retention("--retention-age"));
+            QuantityRule.Time("--retention-age"));
 
     private readonly Option<long?> _bytes = Quantity(
         "--retention-bytes",
@@ -51,13 +51,13 @@ internal sealed class TopicSettingOptions
         "--tombstone-retention",
         "TIME",
         "In a compacted topic, keep tombstones for at least this long. Default: 1d.",
-        QuantityRule.Retention("--tombstone-retention"));
+        QuantityRule.Time("--tombstone-retention"));
 
     private readonly Option<long?> _compactionLag = Quantity(
         "--compaction-lag",
         "TIME",
         "In a compacted topic, keep every message for at least this long. Default: 0.",
-        QuantityRule.Retention("--compaction-lag"));
+        QuantityRule.Time("--compaction-lag"));
 
     private readonly Option<string?> _keyHash = new("--key-hash")
     {

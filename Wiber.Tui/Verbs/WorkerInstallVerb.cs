@@ -245,7 +245,7 @@ internal static class WorkerInstallVerb
         IEnumerable<Uri> addresses = config.Addresses ?? config.Nodes.Select(node => node.ClientUri);
         string[] proxy = ForwardProxy.Find(context.ClientOptions, config) is null ? [] : ForwardProxy.ListVariables();
         return new WorkerRequest(
-            ConsoleExecutable.Locate(), string.Join(',', addresses.Select(NodeAddress.Format)), program.Arguments)
+            ConsoleExecutable.Locate(), ClusterAddresses.Format(addresses), program.Arguments)
         {
             Script = program.Script,
             Account = account,

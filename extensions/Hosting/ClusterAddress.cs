@@ -17,15 +17,7 @@ internal static class ClusterAddress
         }
 
         string[] parts = text.Split([',', ';'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        var nodes = new List<Uri>();
-        foreach (string part in parts)
-        {
-            if (Uri.TryCreate(part, UriKind.Absolute, out Uri? node) && (node.Scheme == Uri.UriSchemeHttp || node.Scheme == Uri.UriSchemeHttps))
-            {
-                nodes.Add(node);
-            }
-        }
-
+        List<Uri> nodes = [.. parts.Select(ClusterAddresses.ParseAddress).OfType<Uri>()];
         if (nodes.Count == parts.Length)
         {
             return new WiberClient(nodes, options);

@@ -358,21 +358,22 @@ Describe 'Topics' {
         Get-WiberTopic wid* | Should -BeNullOrEmpty
     }
 
-    It 'take an age without a unit as seconds, with a warning' {
-        $made = 'brief-a', 'brief-b' | New-WiberTopic -Retention 7 -WarningVariable warned -WarningAction SilentlyContinue
-        $made.Retention.TotalSeconds | Should -Be 7, 7
-        $warned | Should -HaveCount 1
-        "$warned" | Should -BeLike 'Retention is 7s,*seconds*'
-        Set-WiberTopic brief-a -Retention 30 -Force 3>&1 | Should -BeLike 'Retention is 30s,*'
-        'Topic,Retention', 'brief-a,14' | ConvertFrom-Csv | Set-WiberTopic -Force 3>&1 | Should -BeLike 'Retention is 14s,*'
-        Set-WiberTopic brief-a -Retention 3600 -Force 3>&1 | Should -BeLike 'Retention is 1h,*'
-        Set-WiberTopic brief-b -Compact -TombstoneRetention 2 -CompactionLag 1 -Force 3>&1 | Should -HaveCount 2
-
-        Set-WiberTopic brief-a -Retention 7d -Force 3>&1 | Should -BeNullOrEmpty
-        foreach ($age in '7s', 0, [timespan]::FromSeconds(7)) {
-            Set-WiberTopic brief-a -Retention $age -Force 3>&1 | Should -BeNullOrEmpty
+    It 'reject an age without a unit' {
+        $made = New-WiberTopic brief -Retention 1h
+        $mistakes = { New-WiberTopic briefer -Retention 7 }, { Set-WiberTopic brief -Retention 30 -Force },
+            { 'Topic,Retention', 'brief,14' | ConvertFrom-Csv | Set-WiberTopic -Force -ErrorAction Stop },
+            { Set-WiberTopic brief -Compact -TombstoneRetention 2 -Force }, { Set-WiberTopic brief -Compact -CompactionLag 1 -Force }
+        foreach ($mistake in $mistakes) {
+            $mistake | Should -Throw '*with a unit*'
         }
 
+        (Get-WiberTopic brief*).Retention.TotalSeconds | Should -Be 3600
+        (Set-WiberTopic brief -Retention 7d -Force -PassThru).Retention.TotalDays | Should -Be 7
+        foreach ($age in '7s', [timespan]::FromSeconds(7)) {
+            (Set-WiberTopic brief -Retention $age -Force -PassThru).Retention.TotalSeconds | Should -Be 7
+        }
+
+        Set-WiberTopic brief -Retention 0 -ErrorAction Stop
         $made | Remove-WiberTopic -Confirm:$false
     }
 

@@ -279,15 +279,17 @@ Describe 'A job' {
 Describe 'An ambiguous value' {
     BeforeAll { $null = New-WiberQueue values }
 
-    It 'is rejected by <_>' -ForEach 'New-WiberTopic kept -Retention 1M', 'Set-WiberQueue values -Retention 1M' {
+    It 'is rejected by <_>' -ForEach 'New-WiberTopic kept -Retention 1M', 'Set-WiberQueue values -Retention 1M',
+        'Get-WiberJob values -After 1M', 'Get-WiberTopic -Timeout 1M' {
         { Invoke-Expression "$_ -ErrorAction Stop" } | Should -Throw '*1m for minutes, or 30d*'
     }
 
+    It 'is rejected as a delay' {
+        { 1 | Start-WiberJob values -Delay 1M -ErrorAction Stop } | Should -Throw '*not a valid delay*'
+    }
+
     It 'causes one warning in <Command>' -ForEach @(
-        @{ Command = '1, 2 | Start-WiberJob values -Delay 1M'; Expected = 'minutes or months' }
         @{ Command = '1, 2 | Start-WiberJob values -At 2020-01-01'; Expected = 'in the past' }
-        @{ Command = 'Get-WiberJob values -After 2M'; Expected = '60d' }
-        @{ Command = 'New-WiberTopic aged -Retention 86400000'; Expected = 'means seconds' }
         @{ Command = 'New-WiberQueue limited -Timeout 30m'; Expected = '-TimeLimit' }
         @{ Command = '1, 2 | Start-WiberJob values -Timeout 30m'; Expected = '-TimeLimit' }
         @{ Command = 'New-WiberSchedule first "0 2 1 * MON" -Queue values'; Expected = 'both the day 1 and the weekday MON' }
@@ -305,12 +307,23 @@ Describe 'The CLI' -Tag NotOnWine {
         @{ Line = 'queue start typed --dry-run'; Expected = 'it is the payload' }
         @{ Line = 'schedule create typed @daily --queue typed --pause'; Expected = 'it is the payload' }
         @{ Line = 'queue start typed x --at 2020-01-01'; Expected = 'in the past' }
-        @{ Line = 'queue start typed x --delay 1M'; Expected = 'minutes or months' }
         @{ Line = 'queue start typed x --timeout 1800'; Expected = '--time-limit' }
     ) {
         $words = -split $Line
         "$(Invoke-Cli @words 2>&1)" | Should -Match "warning: .*$Expected"
         $LASTEXITCODE | Should -Be 0
+    }
+
+    It 'reads a time without an offset as local' -Skip:$IsWindows {
+        $previous, $env:TZ = $env:TZ, 'Etc/GMT-2'
+        $tomorrow = [datetime]::UtcNow.AddDays(1).ToString('yyyy-MM-dd')
+        try { $sent = Invoke-Cli send zoned x --at "${tomorrow}T09:00" } finally { $env:TZ = $previous }
+        $sent | Should -BeLike "* until $tomorrow 07:00:00.000"
+    }
+
+    It 'rejects a delay of 1M' {
+        "$(Invoke-Cli queue start typed x --delay 1M 2>&1)" | Should -Match '1m for minutes, or 30d'
+        $LASTEXITCODE | Should -Not -Be 0
     }
 
     It 'rejects a retention of 1M, and names the option for plain JSON Lines' {

@@ -14,12 +14,10 @@ internal readonly record struct JobRate(int Count, long PeriodMs)
 
     public bool IsLimit => Count is > 0 and <= CountMax && PeriodMs is > 0 and <= PeriodMsMax;
 
-    /// <summary>A capital M is rejected, because it can mean months.</summary>
     public static bool TryParse(string text, out JobRate rate)
     {
         rate = text.Split('/') is [var number, [var first, ..] period]
             && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out int count)
-            && !period.EndsWith('M')
             && Quantity.TryParseTime(char.IsAsciiDigit(first) ? period : $"1{period}", out long ms)
                 ? new JobRate(count, ms)
                 : default;

@@ -102,7 +102,7 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
 
     private static DateTimeOffset? ReadTime(IQueryCollection query, string name) =>
         (string?)query[name] is not { } text ? null
-        : Instant.TryParseTyped(text, DateTimeStyles.AssumeUniversal, out DateTimeOffset time) ? time
+        : Instant.TryParse(text, out DateTimeOffset time) ? time
         : throw new ProblemException(GatewayProblem.Invalid($"{name} must be a timestamp such as 2026-01-31T12:00:00Z"));
 
     /// <summary>Only the routes of the queues select by error, so the cursor of a run's page is <c>CURSOR/QUEUE</c>.</summary>

@@ -9,7 +9,7 @@ public sealed class QuantityTests
     [InlineData("0", 0)]
     [InlineData("250ms", 250)]
     [InlineData("90s", 90_000)]
-    [InlineData("30M", 1_800_000)]
+    [InlineData("30m", 1_800_000)]
     [InlineData("12h", 43_200_000)]
     [InlineData("7d", 604_800_000)]
     public void Times_have_a_unit(string text, long ms)
@@ -46,6 +46,7 @@ public sealed class QuantityTests
     [InlineData("1.5h")]
     [InlineData("7 d")]
     [InlineData("7w")]
+    [InlineData("1M")]
     [InlineData("99999999999999999999d")]
     [InlineData("9223372036854775807d")]
     public void Anything_else_is_no_time(string text) => Assert.False(Quantity.TryParseTime(text, out _));

@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Configuration;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Logs;
@@ -70,7 +71,9 @@ public sealed class ArgumentTests
 
     [Theory]
     [InlineData("http://10.0.0.1:9102", "http://10.0.0.1:9102/")]
-    [InlineData("https://wiber.example", "https://wiber.example/")]
+    [InlineData("https://wiber.example", "https://wiber.example:9101/")]
+    [InlineData("https://wiber.example:443", "https://wiber.example/")]
+    [InlineData("https://wiber.example/wiber", "https://wiber.example/wiber")]
     [InlineData("10.0.0.1:9102", "http://10.0.0.1:9102/")]
     [InlineData("10.0.0.1:80", "http://10.0.0.1/")]
     [InlineData("node-1", "http://node-1:9101/")]
@@ -79,6 +82,11 @@ public sealed class ArgumentTests
     {
         Assert.True(NodeUriTransformationAttribute.TryRead(text, out Uri? uri));
         Assert.Equal(address, uri!.ToString());
+
+        // A Uri, and the text that objects carry in their Config property, keep their port.
+        Assert.Equal(uri, NodeUriTransformationAttribute.Read(uri));
+        Assert.True(ClusterAddresses.TryParse(ClusterAddresses.Format([uri]), out IReadOnlyList<Uri>? parsed));
+        Assert.Equal([uri], parsed);
     }
 
     [Theory]

@@ -223,7 +223,7 @@ public sealed class FormattingTests
         Message message = Message("a\e[2J");
 
         Assert.Equal(
-            @"[2026-11-21 03:04:05.123] al\nice: a\x1b[2J",
+            $@"[{message.Timestamp!.Value.LocalDateTime:yyyy-MM-dd HH:mm:ss.fff}] al\nice: a\x1b[2J",
             MessageLine.Of(message with { Sender = "al\nice" }, isForTerminal: true));
         Assert.Equal("[2026-11-21 03:04:05.123] alice: a\e[2J", MessageLine.Of(message, isForTerminal: false));
         Assert.Equal("[2026-11-21 03:04:05.123] a\e[2J", MessageLine.Of(message with { Sender = null }, isForTerminal: false));
@@ -237,7 +237,7 @@ public sealed class FormattingTests
 
         Assert.Equal(
             "[2026-11-21 03:04:05.123] (reminders until 2027-01-01 00:00:00.000) alice: call ana",
-            MessageLine.Of(waiting, isForTerminal: true));
+            MessageLine.Of(waiting, isForTerminal: false));
     }
 
     [Fact]
