@@ -75,7 +75,7 @@ internal sealed class HandlerRunspace : IDisposable
         shell.Runspace = _runspace;
         if (attempt.Input is not { } input)
         {
-            string? failure = Invoke(shell.AddCommand(InitializationName, useLocalScope: false), attempt, advice: []);
+            string? failure = Invoke(shell.AddCommand(InitializationName, useLocalScope: false), attempt);
             RunspaceTemplate.StopOnErrors(_session.PSVariable, stops: _source.File is null);
             _baseline = new RunspaceBaseline(_session);
             return failure;
@@ -89,7 +89,8 @@ internal sealed class HandlerRunspace : IDisposable
 
         int transcripts = _host.Transcripts;
         IDictionary? environment = attempt.Message is null ? null : _environment?.Mark();
-        string? reason = Invoke(shell, attempt, AddCall(shell, input));
+        AddCall(shell, input);
+        string? reason = Invoke(shell, attempt);
         if (environment is not null && _environment!.DescribeChange(environment) is { } change)
         {
             attempt.Output!.WriteAdvice(change);
@@ -115,8 +116,7 @@ internal sealed class HandlerRunspace : IDisposable
     private void Define(string name, ScriptBlock block) =>
         ((FunctionInfo)_session.InvokeProvider.Item.Set($"function:{name}", block)[0].BaseObject).Options = ScopedItemOptions.ReadOnly;
 
-    /// <returns>The warnings about the arguments.</returns>
-    private List<string> AddCall(Shell shell, object input)
+    private void AddCall(Shell shell, object input)
     {
         if (_source.File is null)
         {
@@ -128,15 +128,15 @@ internal sealed class HandlerRunspace : IDisposable
             {
                 shell.AddArgument(input);
             }
-
-            return input is WiberMessage message && _source.DatesAsText.Describe(message.Stored) is { } warning ? [warning] : [];
         }
-
-        _session.PSVariable.Set(ScriptFile.MessageVariable, input);
-        return _source.File.AddCall(shell, _session, ((WiberMessage)input).Payload);
+        else
+        {
+            _session.PSVariable.Set(ScriptFile.MessageVariable, input);
+            _source.File.AddCall(shell, _session, ((WiberMessage)input).Payload);
+        }
     }
 
-    private string? Invoke(Shell shell, ScriptAttempt attempt, List<string> advice)
+    private string? Invoke(Shell shell, ScriptAttempt attempt)
     {
         bool isFile = attempt.IsFile = _source.File is not null && attempt.Message is not null;
         if (!isFile)
@@ -145,7 +145,6 @@ internal sealed class HandlerRunspace : IDisposable
         }
 
         AttemptOutput output = attempt.Output = new(attempt, _host, _output, _warnings);
-        advice.ForEach(output.WriteAdvice);
         Forward(shell.Streams.Warning);
         Forward(shell.Streams.Information);
         Forward(shell.Streams.Error);

@@ -24,7 +24,6 @@ internal sealed class HandlerSource
         _passed = new PassedBlocks(session.Module, CaptureForBlock);
         Block = Parse(block, text => CaptureUsing(AssignMessage(text)));
         Initialization = Parse(initialization ?? ScriptBlock.Create(""), CaptureUsing);
-        DatesAsText = new DatesAsText(block.Ast);
     }
 
     /// <summary>Reads what <see cref="Write"/> wrote, in the runspace of an isolated process.</summary>
@@ -32,7 +31,6 @@ internal sealed class HandlerSource
     {
         _passed = new PassedBlocks(caller: null, CaptureForBlock);
         (Block, Initialization) = (ReadBlock(reader), ReadBlock(reader));
-        DatesAsText = new DatesAsText(Block.Ast);
         File = reader.ReadBoolean() ? new ScriptFile(reader) : null;
         foreach (string name in reader.ReadList(reader.ReadString))
         {
@@ -44,8 +42,6 @@ internal sealed class HandlerSource
             Using.Capture(FindUsing(Parser.ParseInput($"& {expression}", out _, out _)).First(), ReadValue(reader));
         }
     }
-
-    public DatesAsText DatesAsText { get; }
 
     /// <summary>The rewritten block. Call <see cref="SetMessage"/> before it runs.</summary>
     public ScriptBlock Block { get; }

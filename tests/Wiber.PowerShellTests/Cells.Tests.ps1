@@ -1,14 +1,18 @@
-# How -FilePath binds text to a script's parameters: a cell keeps its value, or its job warns or fails.
+# How -FilePath binds a payload: a script gets exactly the arguments that were sent, or does not run.
 
 BeforeAll {
     Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
     $cluster = Start-ScenarioCluster -Nodes 1
     Push-Location $TestDrive
     Set-Content typed.ps1 {
-        param([decimal] $Amount, [double] $Real, [int] $Count, [int[]] $Ids, [Nullable[long]] $Size, [datetime] $Day, [dateonly] $Date,
-            [datetimeoffset] $Zoned, [timespan] $Span, [string] $Text, [bool] $Paid, [Collections.Generic.List[decimal]] $Prices)
+        param([decimal] $Amount, [double] $Real, [float] $Short, [int] $Count, [int[]] $Ids, [Nullable[long]] $Size, [bigint] $Huge,
+            [datetime] $Day, [dateonly] $Date, [datetimeoffset] $Zoned, [timespan] $Span, [timeonly] $Time, [string] $Text, [bool] $Paid,
+            [Collections.Generic.List[decimal]] $Prices)
         $value = @($PSBoundParameters.Values)[0]
-        $value -is [datetime] -or $value -is [dateonly] -or $value -is [datetimeoffset] ? $value.ToString('yyyy-MM-dd') : "$value"
+        if ($value -is [datetime] -or $value -is [dateonly] -or $value -is [datetimeoffset] -or $value -is [timeonly]) {
+            $value.ToString('o') -replace '^20|T00:00:00\.0+.*|:00\.0+.*'
+        }
+        else { "$value" }
     }.ToString()
 
     function Register-Script {
@@ -17,16 +21,89 @@ BeforeAll {
         try { $null = Register-WiberHandler $queue -FilePath $Path @Options } finally { [cultureinfo]::CurrentCulture = $previous }
     }
 
-    # Returns the output, followed by ! if the job has a warning that matches; or the error.
+    # Starts a job for each input, and returns its output or its error.
     function Get-Outcome {
-        param([Parameter(ValueFromPipeline)] [object] $Job, [string] $Warning)
-        process {
-            $Job = $Job | Wait-WiberJob -Timeout 120
-            if ($Job.State -ne 'Done') { return "failed: $($Job.LastError)" }
-            $output = $Job | Receive-WiberJob -WarningVariable warned 3>$null
-            "$output$($warned -match $Warning ? '!' : '')"
+        $jobs = @($input | Start-WiberJob $queue)
+        $null = Wait-WiberJob $queue -All -Timeout 120 -WarningAction Ignore
+        foreach ($job in $jobs | Get-WiberJob) {
+            $job.State -eq 'Done' ? "$($job | Receive-WiberJob -WarningAction Stop)" : "failed: $($job.LastError)"
         }
     }
+
+    # A column, a cell, its value, and what en-US, en-GB, de-DE, de-AT and fr-FR make of it, without and then with -Culture:
+    # = is the value, ~ is the second value, ? fails because of two readings, and x fails for another reason.
+    $cultures = 'en-US', 'en-GB', 'de-DE', 'de-AT', 'fr-FR'
+    $table = ConvertFrom-Csv -Delimiter '|' -Header Outcomes, Column, Cell, Value, Second @"
+===== =====|Amount|-1234|-1234
+===== ==xxx|Amount|19.99|19.99
+xx=== xx===|Amount|-19,99|-19.99
+xx=== xx===|Amount|0,125|0.125
+==??= ==~~x|Amount|1.234|1.234|1234
+==??? ==~~~|Amount|1,234|1234|1.234
+===== ==xxx|Amount|-1,234.56|-1234.56
+xx==x xx==x|Amount|1.234,56|1234.56
+xx=== xx===|Amount|1 234,56|1234.56
+xx=== xx===|Amount|1`u{a0}234,56|1234.56
+xx=== xx===|Amount|`u{2212}1`u{202f}234`u{202f}567,5|-1234567.5
+xx=== xx===|Amount|19,99-|-19.99
+===== ==xxx|Amount|1.999E+01|19.99
+xx=== xx===|Amount|1,999E+01|19.99
+===== ==xxx|Amount|12345678901234567.89|12345678901234567.89
+xxxxx xxxxx|Amount|0.12345678901234567890123456789012
+xxxxx xxxxx|Amount|1,2,3
+xxxxx xxxxx|Amount|1,234 567
+xxxxx xxxxx|Amount|€12
+xxxxx xxxxx|Amount|(12)
+xxxxx xxxxx|Amount|12%
+xx=== xx===|Real|-1,5E-3|-0.0015
+===== ==xxx|Real|0.10000000000000001|0.1
+xxxxx xxxxx|Real|1E-400
+xxxxx xxxxx|Short|16777217
+===== =====|Count|010|10
+===== =====|Count|1`u{a0}234|1234
+===== ==xxx|Count|0.00|0
+xx=== xx===|Count|2,0|2
+xxxxx xxxxx|Count|2,5
+xxxxx xxxxx|Count|0.05
+xx==x xx==x|Count|1.200|1200
+==??? ==xxx|Count|2,500|2500
+==??= ==~~x|Count|2.000|2|2000
+xx==x xx==x|Size|1.000.000|1000000
+===== ==xxx|Size|1,23,456|123456
+===== =====|Size|9007199254740993|9007199254740993
+===== =====|Size|1.5KB|1536
+===== =====|Huge|123456789012345678901234567890123|123456789012345678901234567890123
+xxxxx xxxxx|Ids|100,200
+xx=== xx===|Prices|19,99|19.99
+===== =====|Day|2026-03-04|26-03-04
+===== =====|Day|2026/03/04 14:30|26-03-04T14:30
+=???? =~xx~|Day|03/04/2026|26-03-04|26-04-03
+=???? =~xx~|Day|3/4/26 2:30 PM|26-03-04T14:30|26-04-03T14:30
+===== =xxxx|Day|03/25/2026|26-03-25
+x=xx= x=xx=|Day|25/03/2026 14:30:00|26-03-25T14:30
+x=xx= x=xx=|Day|13/03/26|26-03-13
+===== ==xx=|Day|03/03/2026|26-03-03
+xx==x xx==x|Day|04.03.2026 00:00:00|26-03-04
+xx==x xx==x|Day|13.03.99|1999-03-13
+=???? =~~~~|Day|03-04-2026|26-03-04|26-04-03
+xxxxx xxxxx|Day|26-03-04
+===== =====|Day|4-Nov-26|26-11-04
+xx==x xx==x|Day|4. März 2026|26-03-04
+xxxxx xxxxx|Day|31.02.2026
+xxxxx xxxxx|Day|3/4
+xxxxx xxxxx|Day|14:30
+xxxxx xxxxx|Day|46085
+xx==x xx==x|Date|04.03.2026 00:00:00|26-03-04
+xxxxx xxxxx|Date|2026-03-04 14:30
+xx==x xx==x|Zoned|01.03.2026 00:30 +14:00|26-03-01T00:30
+===== =====|Time|14:30|14:30
+===== =====|Time|2:30 PM|14:30
+===== =====|Span|25:00:00|1.01:00:00
+xx=== xx===|Span|0:00:01,5|00:00:01.5000000
+xxxxx xxxxx|Span|30
+===== =====|Text|19,99|19,99
+xxxxx xxxxx|Paid|FALSCH
+"@
 }
 
 AfterAll {
@@ -34,7 +111,7 @@ AfterAll {
     Stop-ScenarioCluster $cluster
 }
 
-Describe 'A script file' {
+Describe 'A script file' -Tag InProcess {
     BeforeEach {
         $queue = "q$((New-Guid).ToString('n'))"
         $null = New-WiberQueue $queue -Attempts 1
@@ -44,72 +121,53 @@ Describe 'A script file' {
         Get-WiberHandler | Unregister-WiberHandler
     }
 
-    It 'reads cells under <Worker> with the options <Name>' -ForEach @(
-        @{ Worker = 'de-DE'; Name = 'none'; Cells = @(
-                'Amount|19,99|19.99', 'Amount|12.50|12.5', 'Amount|1.234,56|1234.56', 'Amount|1,234.56|1234.56', 'Amount|0,125|0.125'
-                'Amount|1.234|1.234!', 'Amount|1,234|1234!', 'Amount|1,2,3|failed: Amount*', 'Amount|€12|failed: *Amount*', 'Real|-1,5E3|-1500'
-                'Count|010|10', 'Count|2.500|2!', 'Count|2.000|2!', 'Count|1,5|2!', 'Count|2.5|2!', 'Count|2,0|2', 'Size|1.5KB|1536', 'Size|1.000.000|1000000'
-                'Day|2026-03-04|2026-03-04', 'Day|04.03.2026|2026-03-04', 'Day|13.03.26 14:30|2026-03-13', 'Day|4. März 2026|2026-03-04'
-                'Day|03/04/2026|2026-03-04!', 'Day|04-03-2026|2026-04-03!', 'Day|31.02.2026|failed: *Day*', 'Date|04.03.2026|2026-03-04'
-                'Zoned|01.03.2026 00:30 +14:00|2026-03-01', 'Span|0:00:01,5|00:00:01.5000000', 'Text|19,99|19,99'
-                'Prices|19,99|19.99', 'Paid|FALSCH|failed: Paid ''FALSCH'' must be True or False*') }
-        @{ Worker = 'en-GB'; Name = 'none'; Cells = @(
-                'Day|04/03/2026|2026-04-03!', 'Day|13/03/2026|2026-03-13', 'Day|13/03/26|2026-03-13', 'Day|03/03/2026|2026-03-03'
-                'Day|04.03.2026|2026-04-03!', 'Amount|1,234|1234') }
-        @{ Worker = 'en-US'; Name = 'none'; Cells = @(
-                'Day|3/4/2026 1:00 PM|2026-03-04', 'Day|03-13-2026|2026-03-13', 'Day|04.03.2026|2026-04-03!', 'Day|13/03/26|failed: *Day*'
-                'Amount|19,99|failed: Amount ''19,99''*-Culture*', 'Amount|1,23,456|123456', 'Ids|100,200|100200!', 'Ids|1,2|failed: Ids*array*'
-                'Prices|19,99|failed: Prices*array*') }
-        @{ Worker = 'fr-FR'; Name = 'none'; Cells = @(
-                'Amount|1 234,56|1234.56', "Amount|1`u{202f}234,56|1234.56", "Count|1`u{a0}234|1234", 'Day|04/03/2026|2026-04-03!') }
-        @{ Worker = 'en-US'; Name = '-Culture de-DE'; Options = @{ Culture = 'de-DE' }; Cells = @(
-                'Amount|1.234|1234', 'Amount|1,234|1.234', 'Amount|12.50|12.5', 'Count|1,5|2!', 'Day|04/03/2026|2026-03-04'
-                'Count|2.500|2500', 'Count|2.000|2000', 'Day|04.03.2026|2026-03-04', 'Day|04-03-2026|2026-03-04!'
-                'Amount|1,2,3|failed: Amount*; write the cell as in de-DE*') }
-        @{ Worker = 'de-DE'; Name = '-Culture en-US'; Options = @{ Culture = 'en-US' }; Cells = @(
-                'Day|04.03.2026|2026-04-03!', 'Day|04/03/2026|2026-04-03', 'Day|03-13-2026|2026-03-13') }
-        @{ Worker = 'en-US'; Name = '-Culture en-GB -Isolated'; Options = @{ Culture = 'en-GB'; Isolated = $true }; Cells = @(
-                'Day|04/03/2026|2026-03-04', 'Count|2.5|2!') }
+    It 'reads the cells of <Culture>, with -Culture: <IsSpecified>' -ForEach @(
+        foreach ($name in 'en-US', 'en-GB', 'de-DE', 'de-AT', 'fr-FR') { $false, $true | ForEach-Object { @{ Culture = $name; IsSpecified = $_ } } }
     ) {
-        Register-Script typed.ps1 $Worker ($Options ?? @{})
-        $wrong = foreach ($case in $Cells) {
-            $column, $cell, $expected = $case.Split('|')
-            $actual = Start-WiberJob $queue ([pscustomobject] @{ $column = $cell }) | Get-Outcome -Warning "^$column '$([regex]::Escape($cell))'"
-            if ($actual -notlike $expected) { "$case, but got $actual" }
+        if ($IsSpecified) { Register-Script typed.ps1 ($Culture -like 'en-*' ? 'de-DE' : 'en-US') @{ Culture = $Culture } }
+        else { Register-Script typed.ps1 $Culture }
+        $outcomes = $table | ForEach-Object { [pscustomobject] @{ $_.Column = $_.Cell } } | Get-Outcome
+        $outcomes.Count | Should -BeGreaterThan 60
+        $wrong = foreach ($row in $table) {
+            $actual, $failure = $outcomes[$table.IndexOf($row)], "failed: $($row.Column) '$($row.Cell)' "
+            $kind = $actual -like "$failure*, but *-Culture*" ? '?' : $actual -like "$failure*" ? 'x' :
+                $actual -eq $row.Value ? '=' : $actual -eq $row.Second ? '~' : '!'
+            if ($kind -ne $row.Outcomes[$cultures.IndexOf($Culture) + 6 * $IsSpecified]) { "`n$($row.Column) $($row.Cell): $actual" }
         }
-        $wrong | Should -BeNullOrEmpty
+        "$wrong" | Should -BeNullOrEmpty
     }
 
-    It 'gets the values that Export-Csv wrote under <_>, or a warning' -ForEach 'en-US', 'en-GB', 'de-DE', 'fr-FR' {
+    It 'gets the values that Export-Csv wrote under <_>, or asks for -Culture' -ForEach 'en-US', 'en-GB', 'de-DE', 'de-AT', 'fr-FR', 'th-TH' {
         $values = @(19.99d, 1.234d, -1234567.5d | ForEach-Object { [pscustomobject] @{ Amount = $_ } }) +
-            ([datetime[]] ('2026-03-04', '2026-03-13') | ForEach-Object { [pscustomobject] @{ Day = $_ } })
+            ([datetime[]] ('2026-03-04', '2026-03-13 14:30') | ForEach-Object { [pscustomobject] @{ Day = $_ } })
         $previous, [cultureinfo]::CurrentCulture = [cultureinfo]::CurrentCulture, $_
         try { $rows = $values | ForEach-Object { $_ | ConvertTo-Csv -UseCulture | ConvertFrom-Csv -UseCulture } }
         finally { [cultureinfo]::CurrentCulture = $previous }
-        $expected = '19.99', '1.234', '-1234567.5', '2026-03-04', '2026-03-13'
+        $expected = '19.99', '1.234', '-1234567.5', '26-03-04', '26-03-13T14:30'
 
         Register-Script typed.ps1 $_
-        $rows | Start-WiberJob $queue | Get-Outcome | Where-Object { $_ -notin $expected -and $_ -notlike '*!' } | Should -BeNullOrEmpty
+        $rows | Get-Outcome | Where-Object { $_ -notin $expected -and $_ -notlike 'failed: *, but *-Culture*' } | Should -BeNullOrEmpty
         Unregister-WiberHandler $queue
         Register-Script typed.ps1 '' @{ Culture = $_ }
-        $rows | Start-WiberJob $queue | Get-Outcome | Should -Be $expected
+        $rows | Get-Outcome | Should -Be $expected
     }
 
-    It 'reads a first argument, a list and a JSON number by the same rule, and logs its warnings' {
+    It 'reads a first argument, a list and a JSON number by the same rules' {
         Register-Script typed.ps1 de-DE
-        '19,99', @{ Ids = '1.000.000', '2' }, @{ Prices = '19,99', '2' }, @{ Count = 2.5 } | Start-WiberJob $queue | Get-Outcome |
-            Should -Be '19.99', '1000000 2', '19.99 2', '2!'
-        (Get-WiberHandler).Warnings.Text | Should -BeLike "Count '2.5' has a fraction*"
+        '19,99', @{ Ids = '1.000.000', '2' }, @{ Prices = '19,99', 2 }, @{ Real = 1.234 }, @{ Size = 3.0 } | Get-Outcome |
+            Should -Be '19.99', '1000000 2', '19.99 2', '1.234', '3'
+        @{ Count = 2.5 }, @{ Ids = 1, 2.5 }, @{ Real = 9007199254740993 } | Get-Outcome | Should -BeLike "failed: * would be rounded*"
+        @{ Day = 46085 }, @{ Count = '3000000000' } | Get-Outcome | Should -Match '^failed: .*(Day|Count)'
         { Register-Script typed.ps1 '' @{ Culture = 'german'; ErrorAction = 'Stop' } } | Should -Throw '*-Culture german is not*'
     }
 
     It 'reads a first argument for the parameter set that PowerShell chooses, among <Types> under <Worker>' -ForEach @(
         @{ Worker = 'en-US'; Types = 'int or string'; Cells = 'Smith, John|Second=Smith, John', '19,99|Second=19,99' }
         @{ Worker = 'de-DE'; Types = 'decimal or string[]'; Default = 'First'; Cells = , '19,99|Second=19,99' }
-        @{ Worker = 'de-DE'; Types = 'decimal or datetime'; Default = 'First'; Cells = '19,99|First=19.99', '1.234|First=1.234!' }
+        @{ Worker = 'de-DE'; Types = 'decimal or datetime'; Default = 'First'; Cells = '19,99|First=19.99', '1.234|failed: First ''1.234''*' }
         @{ Worker = 'de-DE'; Types = 'int or datetime'; Default = 'Second'; Cells = , '04.03.2026|Second=03/04/2026*' }
         @{ Worker = 'en-US'; Types = 'decimal or datetime'; Default = 'First'; Cells = , '19,99|failed: First ''19,99''*' }
-        @{ Worker = 'de-DE'; Types = 'decimal or IO.FileInfo'; Cells = , '19,99|failed: *different values for -First and -Second*' }
+        @{ Worker = 'de-DE'; Types = 'decimal or IO.FileInfo'; Cells = , '19,99|failed: *could be -First or -Second*' }
     ) {
         $first, $second = $Types -split ' or '
         Set-Content job.ps1 @"
@@ -120,7 +178,7 @@ param([Parameter(Position = 0, ParameterSetName = 'First')] [$first] `$First, [P
         Register-Script job.ps1 $Worker
         foreach ($case in $Cells) {
             $cell, $expected = $case.Split('|')
-            Start-WiberJob $queue $cell | Get-Outcome | Should -BeLike $expected
+            $cell | Get-Outcome | Should -BeLike $expected
         }
     }
 
@@ -132,59 +190,56 @@ param([Parameter(Position = 0, ParameterSetName = 'Ids')] [int[]] $Ids,
 "$Ids"
 '@
         Register-Script job.ps1 ''
-        Start-WiberJob $queue -InputObject @('17', '18') | Get-Outcome | Should -Be '17 18'
+        , @('17', '18') | Get-Outcome | Should -Be '17 18'
     }
 
     It 'reads a first argument for the parameter that receives the remaining arguments' {
         Set-Content job.ps1 '[CmdletBinding(PositionalBinding = $false)] param([Parameter(ValueFromRemainingArguments)] [decimal[]] $Prices) "$Prices"'
         Register-Script job.ps1 de-DE
-        Start-WiberJob $queue '19,99' | Get-Outcome | Should -Be '19.99'
+        '19,99' | Get-Outcome | Should -Be '19.99'
     }
 
-    It 'runs for text that begins with a dash, but not with a parameter' {
-        Set-Content job.ps1 'param($Pem, $Endpoint) $Pem'
+    It 'runs for text that has no named argument' {
+        Set-Content job.ps1 'param($Text, [int] $Days, [switch] $DryRun) $Text'
         Register-Script job.ps1 ''
-        $texts = "-----BEGIN KEY-----`nYQ==`n-----END KEY-----", '-c 3 host', '-w 5 host', '--verbose host', '---Pem'
-        $texts | Start-WiberJob $queue | Get-Outcome | Should -Be $texts
-        Start-WiberJob $queue '-x -Endpoint a' | Get-Outcome -Warning 'including -Endpoint' | Should -Be '-x -Endpoint a!'
+        $texts = "-----BEGIN KEY-----`nYQ==`n-----END KEY-----", '-5', '- a dry-run', 'Report -final.docx', '/var/log', '/days/30', '/d',
+            'https://example.com/?days=3', '{"text":"DryRun","other":1}'
+        $texts | Get-Outcome | Should -Be $texts
     }
 
-    It 'does not run for an argument line' {
-        Set-Content job.ps1 '[CmdletBinding(SupportsShouldProcess)] param([string] $Reason, [Alias("Test")] [switch] $DryRun) $Reason'
-        Register-Script job.ps1 ''
-        $lines = '-Reason trial -DryRun', ' -dry', "`u{2013}Test:`$true", '-NoProfile -File "C:\job.ps1" -DryRun', '-WhatIf', @('-Reason', 'trial'),
-            '--DryRun', '--reason=trial --dry-run', '-File job.ps1 --dry'
-        $lines | Start-WiberJob $queue | Get-Outcome | Should -BeLike 'failed: the payload is an argument line*hashtable*'
-        'trial -DryRun', 'trial --DryRun', 'trial --dry-run', '-5', '- a dry-run', 'a -x' | Start-WiberJob $queue |
-            Get-Outcome -Warning 'including -DryRun' | Should -Be 'trial -DryRun!', 'trial --DryRun!', 'trial --dry-run!', '-5', '- a dry-run', 'a -x'
-    }
-
-    It 'loses no dry run without a word if it is <Kind>' -ForEach @(
-        @{ Kind = 'advanced'; Script = 'param([Parameter()] [string] $Path, [int] $Days, [switch] $DryRun) $Path'
-            Failed = '-Verbose -DryRun', '-v -dry', '-ea Stop -Days 3', '-Verbose', '-WhatIf'; Warned = 'a -WhatIf'; Silent = '-v host' }
-        @{ Kind = 'simple'; Script = 'param([string] $Path, [int] $Days, [switch] $DryRun) $Path'; Failed = '-WhatIf', '-File job.ps1 -Confirm'
-            Warned = '/var/log -Dry', '/Days:30 /DryRun', '-Verbose -DryRun'; Silent = '/var/log', '/days/30', '/d' }
-        @{ Kind = 'aliased'; Script = 'param($Path, [Alias("dry-run")] [switch] $Test) $Path'; Failed = '-dry-run'; Warned = 'a --dry-run'; Silent = 'dry-run' }
-        @{ Kind = 'reading $args'; Script = '$args'; Failed = '-WhatIf'; Warned = '-Days 30 -DryRun'; Silent = '-5 a-b' }
+    It 'does not run for an option in text if it is <Kind>' -ForEach @(
+        @{ Kind = 'advanced'; Script = '[CmdletBinding(SupportsShouldProcess)] param([string] $Reason, [switch] $DryRun)' }
+        @{ Kind = 'reading $args'; Script = '$args' }
     ) {
         Set-Content job.ps1 $Script
         Register-Script job.ps1 ''
-        $Failed | Start-WiberJob $queue | Get-Outcome | Should -BeLike 'failed: the payload is an argument line*'
-        $Warned | Start-WiberJob $queue | Get-Outcome -Warning 'including -' | Should -Be $Warned.ForEach{ "$_!" }
-        $Silent | Start-WiberJob $queue | Get-Outcome | Should -Be $Silent
+        '-Reason trial -DryRun', ' -dry', "`u{2013}Test:`$true", '-NoProfile -File "C:\job.ps1"', @('-Reason', 'trial'), '--reason=trial',
+            'logs -DryRun', 'logs "--dry-run"', 'logs -Dry_Run', 'a -x', 'a /WhatIf' | Get-Outcome |
+            Should -BeLike 'failed: the payload is text, so its argument * cannot reach job.ps1*hashtable*'
     }
 
-    It 'warns that a hashtable does not reach $args' {
-        Set-Content job.ps1 '$args.Count'
+    It 'does not run for text that names another parameter' {
+        Set-Content job.ps1 'param($Path, [int] $Days, [Alias("dry-run")] [switch] $Test)'
         Register-Script job.ps1 ''
-        Start-WiberJob $queue @{ DryRun = $true } | Get-Outcome -Warning 'runs without.*DryRun' | Should -Be '0!'
+        '/Days:30', 'logs /DryRun', 'logs Days=30', '@{ Path = "a"; Test = $true }', '{"Path":"a","dry_run":true}' | Get-Outcome |
+            Should -Match '^failed: the payload is text, so its argument (Days|Dry_?Run|Test) '
     }
 
-    It 'reports a column that nearly matches, and lists the columns if none does' {
-        Register-Script typed.ps1 ''
-        'Amount (EUR)', 'amount_eur', 'Amounts', 'Country' | ForEach-Object { [pscustomobject] @{ Text = 'a'; $_ = '5' } } |
-            Start-WiberJob $queue | Get-Outcome -Warning 'did you mean' | Should -Be 'a!', 'a!', 'a!', 'a'
-        Start-WiberJob $queue ([pscustomobject] @{ 'Orders of March' = 'Amount' }) | Get-Outcome |
-            Should -BeLike "failed: no property*; the payload has 'Orders of March'*"
+    It 'does not run for a key that <_> does not take' -ForEach 'param($Reason, [switch] $DryRun)', '$args' {
+        Set-Content job.ps1 $_
+        Register-Script job.ps1 ''
+        foreach ($key in 'Dry_Run', 'Colour', 'ErrorAction') {
+            @{ Reason = 'logs'; $key = $true } | Get-Outcome | Should -BeLike "failed: job.ps1 has no parameter for '$key'*"
+        }
+    }
+
+    It 'ignores a surplus column, unless it resembles a parameter without a value' {
+        Set-Content job.ps1 'param($Text, [Alias("Total")] $Amount) $Text'
+        Register-Script job.ps1 ''
+        'Amount (EUR)', 'amount_eur', 'Amounts', 'Total EUR' | ForEach-Object { [pscustomobject] @{ Text = 'a'; $_ = '5' } } | Get-Outcome |
+            Should -Match "^failed: job.ps1 has no parameter for '.*' \(did you mean (Amount|Total)\?\)"
+        [pscustomobject] @{ Text = 'a'; Country = 'AT'; Debug = 'x' }, [pscustomobject] @{ Text = 'b'; Amount = 1; 'Amount (USD)' = 2 } |
+            Get-Outcome | Should -Be a, b
+        [pscustomobject] @{ 'Orders of March' = 'Amount' } | Get-Outcome | Should -BeLike "failed: no property*; the payload has 'Orders of March'*"
     }
 }

@@ -196,7 +196,7 @@ Describe 'A declared queue' {
     ) {
         Set-Content job.ps1 $Script
         $null = Register-WiberHandler $queue -FilePath job.ps1
-        $job = Start-WiberJob $queue @{ Other = 1 } | Wait-WiberJob -Timeout 60
+        $job = Start-WiberJob $queue ([pscustomobject] @{ Other = 1 }) | Wait-WiberJob -Timeout 60
         "$($job.LastError)" | Should -Match $Failure
         $job.State | Should -Be ($Failure -eq '^$' ? 'Done' : 'Dead')
     }
@@ -207,8 +207,8 @@ Describe 'A declared queue' {
             "$Name|$Days|$Force|$($More.a)|$WhatIfPreference|$ErrorActionPreference"
         }.ToString()
         $null = Register-WiberHandler $queue -FilePath 'job [1].ps1'
-        @{ client = '$(exit 1)'; Force = 'False'; WhatIf = $true; ErrorAction = 'Ignore' }, @{ Days = '2'; Force = $true; More = @{ a = 1 } }, '$true' |
-            Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 3>$null |
+        [pscustomobject] @{ client = '$(exit 1)'; Force = 'False'; WhatIf = $true; ErrorAction = 'Ignore' },
+            @{ Days = '2'; Force = $true; More = @{ a = 1 } }, '$true' | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 |
             Should -Be '$(exit 1)|7|False||True|Continue', '|2|True|1|False|Continue', '$true|7|False||False|Continue'
         { Register-WiberHandler $queue -FilePath missing.ps1 -ErrorAction Stop } | Should -Throw '*not an existing*'
     }

@@ -137,30 +137,6 @@ Describe 'A job' {
             Receive-WiberJob -Wait -Timeout 60 | Should -Be (@($true) * 8)
     }
 
-    It 'warns if its handler converts a date to text: <Block>' -ForEach @(
-        @{ Block = { "from $($_.Payload.Day)" }; Warnings = 1 }
-        @{ Block = { [datetime]::Parse($_.Payload.day) }; Warnings = 1 }
-        @{ Block = { $day = $_.Payload.Day; $same = $day; [datetime]::Parse($same) }; Warnings = 1 }
-        @{ Block = { Join-Path reports $_.Payload.Day }; Warnings = 1 }
-        @{ Block = { 'from ' + ($_.Payload.Day) }; Warnings = 1 }
-        @{ Block = { $_.Payload.Day -split 'T'; $_.Payload.Day -replace 'T'; $_.Payload.Day -like '2*' }; Warnings = 0 }
-        @{ Block = { $day = $_.Payload.Day; $day = $day; $day + [timespan] '1' }; Warnings = 0 }
-        @{ Block = { "$($_.Payload.Name) $($_.Payload.Day.Year) $($_.Payload.Day.ToString())" }; Warnings = 0 }
-    ) {
-        $null = Register-WiberHandler $queue $Block
-        $null = Start-WiberJob $queue @{ Name = 'a'; Day = [datetime] '2020-01-02' } |
-            Receive-WiberJob -Wait -Timeout 60 -WarningVariable warned 3>$null
-        @($warned -match 'ToString').Count | Should -Be $Warnings
-    }
-
-    It 'warns if its script parses an untyped date parameter' {
-        Set-Content job.ps1 'param($Day) [datetime]::Parse($Day)'
-        $null = Register-WiberHandler $queue -FilePath job.ps1
-        $null = Start-WiberJob $queue @{ Day = [datetime] '2020-01-02' } |
-            Receive-WiberJob -Wait -Timeout 60 -WarningVariable warned 3>$null
-        "$warned" | Should -Match 'Day.ToString'
-    }
-
     It 'keeps the escapes of an address' {
         $null = Register-WiberHandler $queue { "$($_.Payload.a) $($_.Payload.a.Host)" }
         Send-WiberMessage $queue @{ a = 'https://example.com/a%20b' } -Headers @{ 'wiber-types' = '{"a":"Uri"}' } -PassThru |
@@ -233,19 +209,6 @@ Describe 'A job' {
         $file | Should -Exist
         (Start-WiberJob $queue @{ Path = "$file"; WhatIf = $false } | Wait-WiberJob -Timeout 60).State | Should -Be Done
         $file | Should -Not -Exist
-    }
-
-    It 'reports an argument that its script does not receive: <Expected>' -ForEach @(
-        @{ Payload = @{ Path = 'a'; Colour = 'red' }; Expected = 'parameters: Colour$' }
-        @{ Payload = [pscustomobject] @{ Path = 'a'; Date = 'x'; 'First Name' = 'b' }; Expected = 'parameters: First Name \(did you mean FirstName' }
-        @{ Payload = [pscustomobject] @{ FirstName = 'a'; Date = 'x'; Debug = 'x' }; Expected = '^$' }
-    ) {
-        Set-Content job.ps1 'param($Path, $FirstName)'
-        $null = Register-WiberHandler $queue -FilePath job.ps1
-        $Payload, $Payload | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 -WarningVariable warned 3>$null
-        "$warned" | Should -Match $Expected
-        "$((Get-WiberHandler $queue).Warnings)" | Should -Be "$warned"
-        $warned.Count | Should -BeLessThan 2
     }
 
     It 'keeps the defaults of a script for empty cells' {

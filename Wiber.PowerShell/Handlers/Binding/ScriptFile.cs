@@ -60,69 +60,50 @@ internal sealed class ScriptFile
     }
 
     /// <summary>Adds the call of the script to a pipeline.</summary>
-    /// <returns>The warnings about arguments that the script may not receive as they were meant.</returns>
-    /// <exception cref="MessageFailedException">
-    /// The script would run with its defaults, with a wrong number, or for real instead of as a dry run.
-    /// </exception>
-    public List<string> AddCall(Shell shell, SessionState session, object? payload)
+    /// <exception cref="MessageFailedException">The script would not receive exactly the arguments that were sent.</exception>
+    public void AddCall(Shell shell, SessionState session, object? payload)
     {
         shell.AddCommand(_path, useLocalScope: true);
-        var cells = new CellReader(_culture);
-        string? warning = payload is null or "" ? null
-            : ToTable(payload) is { } properties ? AddParameters(shell, Load(session), payload, properties, cells)
-            : AddArgument(shell, Load(session), payload, cells);
-        return warning is null ? cells.Warnings : [warning, .. cells.Warnings];
+        if (ToTable(payload) is { } properties)
+        {
+            AddParameters(shell, Load(session), properties, isRow: payload is not IDictionary);
+        }
+        else if (payload is not (null or ""))
+        {
+            AddArgument(shell, new CommandMetadata(Load(session)), payload);
+        }
     }
 
-    private string? AddArgument(Shell shell, ExternalScriptInfo file, object payload, CellReader cells)
+    private void AddArgument(Shell shell, CommandMetadata script, object payload)
     {
-        var script = new CommandMetadata(file);
-        if (payload is string json && json.Contains("\"WhatIf\"", StringComparison.OrdinalIgnoreCase)
-            && json.TrimStart().StartsWith('{') && script.SupportsShouldProcess)
-        {
-            throw new MessageFailedException(
-                $"the payload is text, so its WhatIf cannot reach {Name}, which did not run; send it as application/json");
-        }
-
-        const string Remedy = "send the arguments as a hashtable, such as @{ Name = 'value'; Switch = $true }, or as a JSON object";
+        ParameterMetadata? first = FirstArgument.FindParameter(script, payload);
         string text = payload is object?[] items ? string.Join(' ', items.OfType<string>()) : payload as string ?? "";
-        string? named = ArgumentLine.FindParameter(text, script, file.ScriptBlock.Ast, out bool isLine);
-        if (named is not null && isLine)
+        string[] others = [.. script.Parameters.Values.Where(each => each != first).SelectMany(NamesOf), "WhatIf"];
+        if (ArgumentLine.FindArgument(text, others) is { } named)
         {
             throw new MessageFailedException(
-                $"the payload is an argument line, whose -{named} cannot reach {Name}, which did not run; {Remedy}");
+                $"the payload is text, so its argument {JobError.TakeStart(named, ReportedNameCharsMax)} cannot reach {Name}, which did "
+                + "not run; send a hashtable, such as @{ Name = 'text'; Switch = $true }, or an object as application/json");
         }
 
-        shell.AddArgument(FirstArgument.Read(script, payload, cells));
-        return named is null
-            ? null
-            : $"{Name} receives the whole payload as its first argument, including -{JobError.TakeStart(named, ReportedNameCharsMax)}. "
-                + $"To set that parameter, {(script.Parameters.Count == 0 ? "declare it in param(), and " : "")}{Remedy}.";
+        shell.AddArgument(first is null ? payload : Read(first.Name, payload, first.ParameterType));
     }
 
-    private string? AddParameters(Shell shell, ExternalScriptInfo script, object payload, IDictionary properties, CellReader cells)
+    private void AddParameters(Shell shell, ExternalScriptInfo script, IDictionary properties, bool isRow)
     {
         // The metadata omits common parameters, so a payload cannot set -ErrorAction.
         var metadata = new CommandMetadata(script);
         var unused = new HashSet<string>(properties.Keys.Cast<string>(), StringComparer.OrdinalIgnoreCase);
-        var unbound = new List<string>();
-        string? dateWarning = null;
+        var unbound = new List<ParameterMetadata>();
         foreach (ParameterMetadata parameter in metadata.Parameters.Values)
         {
-            if (parameter.Aliases.Prepend(parameter.Name).FirstOrDefault(unused.Remove) is not { } name)
+            if (NamesOf(parameter).FirstOrDefault(unused.Remove) is not { } name)
             {
-                unbound.Add(parameter.Name);
+                unbound.Add(parameter);
             }
-            else if (!KeepsDefault(properties[name], parameter, script, isRow: payload is not IDictionary))
+            else if (!KeepsDefault(properties[name], parameter, script, isRow))
             {
-                object? value = Convert(properties[name], parameter.ParameterType);
-                shell.AddParameter(parameter.Name, value is string text && IsFlag(parameter.ParameterType)
-                    ? throw new MessageFailedException($"{CellReader.Describe(name, text)} must be True or False")
-                    : cells.Read(name, value, parameter.ParameterType));
-                dateWarning ??= parameter.ParameterType == typeof(object)
-                    && properties[name] is PSObject { BaseObject: DateTime or DateTimeOffset or DateOnly }
-                        ? DatesAsText.DescribeParameter(script.ScriptBlock.Ast, parameter.Name)
-                        : null;
+                shell.AddParameter(parameter.Name, Read(name, properties[name], parameter.ParameterType));
             }
         }
 
@@ -134,19 +115,36 @@ internal sealed class ScriptFile
             }
         }
 
-        if (unused.Count > 0 && unbound.Count > 0 && unbound.Count == metadata.Parameters.Count)
+        if (isRow && unused.Count > 0 && unbound.Count > 0 && unbound.Count == metadata.Parameters.Count)
         {
             throw new MessageFailedException(
-                $"no property of the payload matches a parameter of {Name}: {string.Join(", ", unbound)}; the payload has "
-                + List(unused, name => $"'{name}'"));
+                $"no property of the payload matches a parameter of {Name}: {string.Join(", ", unbound.Select(each => each.Name))}; the "
+                + $"payload has {List(unused, name => $"'{name}'")}");
         }
 
         // A hashtable is a list of arguments. A row has further columns, so only one that resembles a parameter is a mistake.
-        return metadata.Parameters.Count == 0 && !ArgumentLine.ReadsArgs(script.ScriptBlock.Ast)
-            ? null
-            : Describe([.. unused.Where(name => payload is IDictionary || FindResembled(name, unbound) is not null)], unbound)
-                ?? dateWarning;
+        List<string> missing = [.. unbound.SelectMany(NamesOf)];
+        string[] rejected = [.. unused.Where(name => !isRow || FindResembled(name, missing) is not null)];
+        if (rejected.Length > 0)
+        {
+            throw new MessageFailedException(
+                $"{Name} has no parameter for {List(rejected, Suggest)}, so it did not run; correct the payload, or the script's param()");
+        }
+
+        string Suggest(string name) => (FindResembled(name, missing) ?? Spelling.FindNearest(name, missing)) is { } nearest
+            ? $"'{name}' (did you mean {nearest}?)"
+            : $"'{name}'";
     }
+
+    private object? Read(string name, object? cell, Type type)
+    {
+        object? value = Convert(cell, type);
+        return value is string text && IsFlag(type)
+            ? throw new MessageFailedException($"{CellReader.Describe(name, text)} must be True or False")
+            : new CellReader(_culture).Read(name, value, type);
+    }
+
+    private static IEnumerable<string> NamesOf(ParameterMetadata parameter) => parameter.Aliases.Prepend(parameter.Name);
 
     /// <summary>Returns the parameter that a column's name, or its first words, spell with at most a typo, as in "Amount (EUR)".</summary>
     private static string? FindResembled(string column, List<string> parameters) => parameters.Find(known =>
@@ -222,11 +220,4 @@ internal sealed class ScriptFile
                 $"the payload has {name}, but {Name} does not support it, so it did not run; add [CmdletBinding(SupportsShouldProcess)]");
         }
     }
-
-    private string? Describe(string[] dropped, List<string> unbound) => dropped.Length == 0
-        ? null
-        : $"{Name} runs without these arguments, because they match none of its own parameters: "
-            + List(dropped, name => (FindResembled(name, unbound) ?? Spelling.FindNearest(name, unbound)) is { } nearest
-                ? $"{name} (did you mean {nearest}?)"
-                : name);
 }
