@@ -78,8 +78,6 @@ internal sealed class HandlerRun : IHandlerRun
 
     public string? JoinWarning => _consumer.Warning;
 
-    public PendingWarning TextWarning => _script.TextWarning;
-
     public TimeSpan ShutdownGrace => _settings.ShutdownGrace;
 
     public Task Completion => _handling;
@@ -106,7 +104,6 @@ internal sealed class HandlerRun : IHandlerRun
     {
         IsWatched = true;
         Idle.WriteOnce(cmdlet);
-        cmdlet.Advise(TextWarning.Take());
         if (Stall is { } stall)
         {
             cmdlet.WriteWarning($"handler {Id} of {Source}: {stall}");
@@ -220,8 +217,7 @@ internal sealed class HandlerRun : IHandlerRun
 
     private async Task RunScriptAsync(Message message, CancellationToken cancellationToken)
     {
-        object? payload = PayloadReader.Read(message, _settings.Payloads);
-        var given = new WiberGroupMessage(message, payload, _cluster.ToString(), _consumer.Group, _consumer.Member, commit: null);
+        var given = new WiberGroupMessage(message, _settings.AsJson, _cluster.ToString(), _consumer.Group, _consumer.Member, commit: null);
         try
         {
             if (!await _script.RunAsync(given, _ending.Token, cancellationToken).ConfigureAwait(false))
@@ -270,8 +266,8 @@ internal sealed class HandlerRun : IHandlerRun
     }
 }
 
-/// <summary>The values of the parameters, and the payloads to parse.</summary>
-internal sealed record HandlerSettings(bool IsQueue, int Parallel, TimeSpan ShutdownGrace, PayloadMode Payloads);
+/// <summary>The values of the parameters.</summary>
+internal sealed record HandlerSettings(bool IsQueue, int Parallel, TimeSpan ShutdownGrace, bool AsJson);
 
 /// <summary>A warning that is raised in the background, and written by the next cmdlet that shows the handler.</summary>
 internal sealed class PendingWarning(string text)
@@ -280,11 +276,9 @@ internal sealed class PendingWarning(string text)
 
     public void Raise() => Volatile.Write(ref _isRaised, 1);
 
-    public string? Take() => Interlocked.Exchange(ref _isRaised, 0) == 1 ? text : null;
-
     public void WriteOnce(WiberCommand cmdlet)
     {
-        if (Take() is not null)
+        if (Interlocked.Exchange(ref _isRaised, 0) == 1)
         {
             cmdlet.WriteWarning(text);
         }

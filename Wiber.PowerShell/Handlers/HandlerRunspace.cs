@@ -96,7 +96,6 @@ internal sealed class HandlerRunspace : IDisposable
             attempt.Output!.WriteAdvice(change);
         }
 
-        attempt.ReadsText = attempt is { Message: { WasReadAsText: true, MayBeEdited: false }, ParsesJson: false };
         for (; _host.Transcripts > transcripts; _host.Transcripts--)
         {
             StopTranscript();
@@ -205,7 +204,6 @@ internal sealed class HandlerRunspace : IDisposable
         {
             string? name = lookup.Command is AliasInfo alias ? alias.Definition : lookup.Command?.Name;
             attempt.UsesPrograms |= lookup.Command is ApplicationInfo || name is "Start-Process" or "Start-Job";
-            attempt.ParsesJson |= name is "ConvertFrom-Json";
             if (lookup.Command is CmdletInfo && name is "Start-Transcript" or "Stop-Transcript")
             {
                 attempt.Output!.Flush();

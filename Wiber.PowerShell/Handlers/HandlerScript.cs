@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Management.Automation;
-using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Client.Processes;
 using Wiber.Client.Text;
@@ -21,10 +20,6 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
     /// <summary>How many runspaces may be stuck in a .NET call before the handler waits for one of them.</summary>
     private const int AbandonedMax = 16;
 
-    private const string ObjectIsText = "The handler has read a JSON payload as text, which has none of its properties. "
-        + "Add -AsJson to Register-WiberHandler, or call $_.GetText() if you need the text. In a declared queue, JSON also arrives as "
-        + "an object if it is sent with the content type application/json.";
-
     /// <summary>A short time limit must not let one slow login end the handler.</summary>
     private static readonly TimeSpan ReplacementLimitMin = TimeSpan.FromSeconds(15);
 
@@ -36,13 +31,9 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
     private readonly SignalSentinel _signals = new();
     private readonly EnvironmentWatch _environment = new();
     private TimeSpan? _replacementLimit;
-    private int _hasWarnedOfText;
 
     /// <summary>Starts a process for each attempt, or null if attempts share this process.</summary>
     public IsolatedLauncher? Launcher { get; init; }
-
-    /// <summary>The warning that the block has read an object as text.</summary>
-    public PendingWarning TextWarning { get; } = new(ObjectIsText);
 
     /// <summary>The block's recent output.</summary>
     public HandlerLog Output { get; } = new();
@@ -121,13 +112,6 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
             _idle.Push(runner);
         }
 
-        if (attempt.ReadsText && _hasWarnedOfText == 0 && HasProperties(message!.Stored)
-            && Interlocked.Exchange(ref _hasWarnedOfText, 1) == 0)
-        {
-            Warnings.Add(message, ObjectIsText, "WARNING: ");
-            TextWarning.Raise();
-        }
-
         if (attempt.UsesPrograms && _signals.WasSignaledSince(signals))
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -168,10 +152,6 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
 
     private static CommandException InitializationError(string? reason, ScriptAttempt attempt) =>
         new(InitializationFailed, $"{DescribeInitialization(reason)}\n{attempt.Detail}".TrimEnd());
-
-    /// <summary>Whether a payload is a JSON object or array, even if its sender did not declare that.</summary>
-    private static bool HasProperties(Message message) =>
-        message.GetText().AsSpan().TrimStart() is ['{' or '[', ..] && PayloadForm.Fits("application/json", message.GetBytes());
 
     private async Task AddRunspaceAsync(TimeSpan? limit, CancellationToken cancellationToken)
     {

@@ -59,7 +59,7 @@ namespace Wiber.PowerShell.Handlers;
 /// Publishes an invoice for each order. An order that fails five times is dead-lettered.
 /// </example>
 /// <example>
-/// <code>Register-WiberHandler orders { ./charge.ps1 $_.Payload.customer } -Group billing -AsJson -Parallel 8</code>
+/// <code>Register-WiberHandler orders { ./charge.ps1 $_.Payload.customer } -Group billing -Parallel 8</code>
 /// Processes up to eight JSON orders at a time. Orders with the same key run in order.
 /// </example>
 /// <example>
@@ -269,7 +269,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [Alias("ThrottleLimit")]
     public int Parallel { get; set; } = 1;
 
-    /// <summary>Parses JSON payloads into objects. A payload that is not JSON remains text.</summary>
+    /// <summary>Parses text payloads as JSON, even if their sender did not declare a JSON content type. Declared JSON is always parsed.</summary>
     [Parameter(ParameterSetName = nameof(Queue))]
     [Parameter(ParameterSetName = nameof(Group))]
     [Parameter(ParameterSetName = QueueFile)]
@@ -323,9 +323,6 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     private bool IsQueue => Group.Length == 0;
 
     private bool IsDeclared => Problem is null && IsQueue && Queue is null;
-
-    private PayloadMode Payloads =>
-        AsJson ? PayloadMode.Json : IsDeclared || FilePath is not null ? PayloadMode.AsSent : PayloadMode.Text;
 
     private string GroupName => IsQueue ? Queue ?? Topic : Group;
 
@@ -396,7 +393,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         var template = new RunspaceTemplate(this);
         return new HandlerScript(source, template, allowsWhatIf, initializationLimit)
         {
-            Launcher = Isolated ? new IsolatedLauncher(source, template, Payloads) : null,
+            Launcher = Isolated ? new IsolatedLauncher(source, template, AsJson) : null,
         };
     }
 
@@ -447,7 +444,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
                 Await(script.AddRunspaceAsync);
             }
 
-            var settings = new HandlerSettings(IsQueue, Parallel, (TimeSpan)ShutdownGrace, Payloads);
+            var settings = new HandlerSettings(IsQueue, Parallel, (TimeSpan)ShutdownGrace, AsJson);
             GroupConsumer consumer = Await(token => IsDeclared
                 ? GroupConsumer.JoinQueueAsync(client, Topic, queue => options = options with { Topics = queue.Topics, Start = queue.Start }, token)
                 : GroupConsumer.JoinAsync(client, GroupName, options, token));

@@ -59,12 +59,6 @@ internal sealed class ScriptAttempt(object? input, CancellationToken cancellatio
     /// <summary>Whether the script may have started a program.</summary>
     public bool UsesPrograms { get; set; }
 
-    /// <summary>Whether the script has called ConvertFrom-Json.</summary>
-    public bool ParsesJson { get; set; }
-
-    /// <summary>Whether the script has read its payload as text, and has not parsed it.</summary>
-    public bool ReadsText { get; set; }
-
     /// <summary>Completes with null if the attempt succeeded, otherwise with the reason. Continuations run inline.</summary>
     public TaskCompletionSource<string?> Outcome { get; } = new();
 

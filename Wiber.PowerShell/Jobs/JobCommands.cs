@@ -353,10 +353,6 @@ public abstract class JobCommand : ClusterCommand
         {
             (ClusterConnection connection, string queue, _) = jobs.Key;
             Guard(queue, () => Apply(connection, CreateControl(connection, queue), [.. jobs]));
-            foreach (HandlerRun run in HandlerList.FindMembers(queue))
-            {
-                Advise(run.TextWarning.Take());
-            }
         }
     }
 

@@ -52,8 +52,6 @@ namespace Wiber.PowerShell.Jobs;
 public sealed class StartWiberJobCommand : ClusterCommand
 {
     private const int PreviewCharsMax = 60;
-    private const string MessageIsPayload =
-        "A whole message is the payload. To send only its payload, add ForEach-Object Payload.";
     private const string TimeIsPast = "-At is in the past, so the job is due now. A time without a date means today.";
 
     private static readonly TimeSpan PastTolerance = TimeSpan.FromMinutes(1);
@@ -151,7 +149,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
     {
         WarnOfTimeout();
         _given = MessageArguments.Of(MyInvocation, PartParameters);
-        _template = new MessageTemplate(new PayloadWriter(asJson: false, depth: null, WarnOnce) { IsJob = true }, WarnOnce);
+        _template = new MessageTemplate(new PayloadWriter(asJson: false) { IsJob = true }) { IsPiped = MyInvocation.ExpectingInput };
         _parent = ReadParent();
         ClusterConnection connection = Connect();
         if (ShouldProcess($"queue {Queue}, cluster of {connection.ConfigOrAddresses}", "Start jobs"))
@@ -260,7 +258,6 @@ public sealed class StartWiberJobCommand : ClusterCommand
     {
         if (MyInvocation.ExpectingInput && Argument.Base(InputObject) is string line && string.IsNullOrWhiteSpace(line))
         {
-            AdviseOnce("Blank lines start no job. To start a job without a payload, call Start-WiberJob without pipeline input.");
             return null;
         }
 
@@ -277,14 +274,20 @@ public sealed class StartWiberJobCommand : ClusterCommand
                 throw CommandException.InvalidArgument("a job is not a payload; to run it again, use Restart-WiberJob", "Specify the job's input.");
             }
 
+            if (Argument.Base(InputObject) is WiberMessage)
+            {
+                throw CommandException.InvalidArgument(
+                    "a message is not a payload; add ForEach-Object Payload, or choose its properties with Select-Object",
+                    "Specify the job's input.");
+            }
+
             if (_hasJob)
             {
                 _given.RequireNoConstantId(InputObject);
             }
 
-            OutgoingMessage? job = _template!.CreateJob(InputObject, _given, MyInvocation.ExpectingInput);
+            OutgoingMessage? job = _template!.CreateJob(InputObject, _given);
             _hasJob |= job is not null;
-            AdviseOnce(Argument.Base(InputObject) is WiberMessage ? MessageIsPayload : null);
             AdviseOnce(job?.DeliverAt < DateTimeOffset.UtcNow - PastTolerance ? TimeIsPast : null);
             return job;
         }

@@ -99,7 +99,7 @@ public sealed class GetWiberDeadLetterCommand : MessageReadCommand
             if (DeadLetter.Find(message) is { } letter && (group is null || letter.Group == group) && matches?.Invoke(letter) != false)
             {
                 isFound = true;
-                WriteObject(new WiberDeadLetter(letter, PayloadReader.Read(message, AsJson), connection.ConfigOrAddresses));
+                WriteObject(new WiberDeadLetter(letter, AsJson, connection.ConfigOrAddresses));
             }
         }
 
@@ -183,8 +183,8 @@ public sealed class WiberDeadLetter : WiberMessage
 {
     private readonly DeadLetter _letter;
 
-    internal WiberDeadLetter(DeadLetter letter, object? payload, string config)
-        : base(letter.Message, payload, config) => _letter = letter;
+    internal WiberDeadLetter(DeadLetter letter, bool asJson, string config)
+        : base(letter.Message, asJson, config) => _letter = letter;
 
     /// <summary>Why the last attempt failed.</summary>
     public string Reason => _letter.Reason;

@@ -24,7 +24,7 @@ namespace Wiber.PowerShell.Messages;
 /// Finds messages by time, sender and payload text.
 /// </example>
 /// <example>
-/// <code>Get-WiberMessage orders -Headers @{ source = 'web' } -AsJson | ForEach-Object { $_.Payload.Total }</code>
+/// <code>Get-WiberMessage orders -Headers @{ source = 'web' } | ForEach-Object { $_.Payload.Total }</code>
 /// Gets a property from the JSON payload of each message that has the specified header.
 /// </example>
 [Cmdlet(VerbsCommon.Get, "WiberMessage")]
@@ -207,16 +207,15 @@ public abstract class MessageReadCommand : ClusterCommand
     public SwitchParameter Current { get; set; }
 
     /// <summary>
-    /// Specifies the read consistency. Local reads the state of the responding node, which is the leader if there is one. Leader reads the
-    /// state of the leader. Linearizable includes everything acknowledged before the read, on any node. Applies only to a one-time read,
+    /// Specifies the read consistency. Linearizable includes everything acknowledged before the read, or fails. Leader and Local
+    /// may be stale, and Local works without a majority. Applies only to a one-time read,
     /// so Receive-WiberMessage rejects it with -Wait, -Timeout or -Group.
     /// </summary>
     [Parameter]
-    public ReadConsistency Consistency { get; set; } = ReadConsistency.Local;
+    public ReadConsistency Consistency { get; set; } = ReadConsistency.Linearizable;
 
     /// <summary>
-    /// Returns JSON payloads as objects instead of strings. A JSON object becomes a custom object, or a hashtable if one of its names is
-    /// not a valid property name.
+    /// Parses text payloads as JSON, even if their sender did not declare a JSON content type. Declared JSON is always parsed.
     /// </summary>
     [Parameter]
     public SwitchParameter AsJson { get; set; }
@@ -260,13 +259,10 @@ public abstract class MessageReadCommand : ClusterCommand
         return new TopicReader(new ClusterSource(connection.Client, Topic, Partition, filter, Consistency, order), Warn);
     }
 
-    internal WiberMessage Show(Message message, ClusterConnection connection)
-    {
-        object? payload = PayloadReader.Read(message, AsJson);
-        return message.Topic == PlannedDelivery.WaitingTopic && PlannedDelivery.Find(message) is { } planned
-            ? new WiberDelayedMessage(planned, message, payload, connection.ConfigOrAddresses)
-            : new WiberMessage(message, payload, connection.ConfigOrAddresses);
-    }
+    internal WiberMessage Show(Message message, ClusterConnection connection) =>
+        message.Topic == PlannedDelivery.WaitingTopic && PlannedDelivery.Find(message) is { } planned
+            ? new WiberDelayedMessage(planned, message, AsJson, connection.ConfigOrAddresses)
+            : new WiberMessage(message, AsJson, connection.ConfigOrAddresses);
 }
 
 /// <summary>In which order messages come.</summary>

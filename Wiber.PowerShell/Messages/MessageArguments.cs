@@ -14,6 +14,9 @@ namespace Wiber.PowerShell.Messages;
 /// </summary>
 internal sealed class MessageArguments
 {
+    /// <summary>The fields for which any text is valid, so that the name of a property would pass as their value.</summary>
+    private static readonly string[] TextFields = [nameof(Message.Key), nameof(Message.Id), nameof(Message.Sender), nameof(Message.Recipient)];
+
     private readonly IReadOnlyDictionary<string, object?> _given;
 
     /// <param name="given">What was given, by the names of the parameters.</param>
@@ -65,10 +68,21 @@ internal sealed class MessageArguments
 
     /// <summary>The same with what each script block gives for an object of the pipeline.</summary>
     /// <param name="input">The pipeline object.</param>
-    /// <param name="warnOnce">Receives the parameter and a warning if a script block returns no value.</param>
-    /// <exception cref="CommandException">A script block failed, or gave several values for one part.</exception>
-    public MessageArguments For(object? input, Action<string, string> warnOnce)
+    /// <exception cref="CommandException">A script block failed or returned no value, or a constant names a property.</exception>
+    public MessageArguments For(object? input)
     {
+        foreach (string field in TextFields)
+        {
+            if (Argument.Base(_given.GetValueOrDefault(field)) is string { Length: > 0 } name && HasProperty(input, name))
+            {
+                throw new CommandException(
+                    new Failure("InvalidArgument", ErrorCategory.InvalidArgument, "Use a script block.", EndsPipeline: true),
+                    $"-{field} {name} names a property of the piped object; write -{field} {{ $_.'{name}' }} for its value, or "
+                    + $"-{field} {{ '{name}' }} for this text",
+                    input);
+            }
+        }
+
         if (Scripts.Count == 0)
         {
             return this;
@@ -77,21 +91,18 @@ internal sealed class MessageArguments
         var values = new Dictionary<string, object?>(_given);
         foreach (string parameter in Scripts)
         {
-            var script = (ScriptBlock)_given[parameter]!;
-            values[parameter] = Run(parameter, script, input);
-
-            // A missing payload or expected offset is an error, which is reported later.
-            if (values[parameter] is null && parameter is not (MessageTemplate.PayloadParameter or ConditionArgument.Parameter))
-            {
-                warnOnce(
-                    $"-{parameter}",
-                    $"-{parameter} {{{script}}} returned no value for at least one object, which is sent without -{parameter}. "
-                    + "Check the property names and the input.");
-            }
+            values[parameter] = Run(parameter, (ScriptBlock)_given[parameter]!, input);
         }
 
         return new MessageArguments(values);
     }
+
+    private static bool HasProperty(object? input, string name) => Argument.Base(input) switch
+    {
+        IDictionary table => table.Keys.OfType<string>().Contains(name, StringComparer.OrdinalIgnoreCase),
+        null or ValueType or IEnumerable => false,
+        _ => PSObject.AsPSObject(input).Properties[name] is not null,
+    };
 
     /// <summary>Whether it is a list where one value is wanted. Bytes are one key, and headers may be listed.</summary>
     private static bool IsTooMany(string parameter, object? value) =>
@@ -117,11 +128,14 @@ internal sealed class MessageArguments
 
         return given switch
         {
-            [] => null,
-
-            // As an empty cell of a table: this object has none.
-            [{ BaseObject: "" }] when parameter != MessageTemplate.PayloadParameter => null,
-            [var one] when parameter != MessageTemplate.PayloadParameter || one?.BaseObject is not byte => one,
+            // PowerShell enumerates a list, so an empty one is no output.
+            [] when parameter == nameof(Message.Headers) => null,
+            [{ BaseObject: "" } empty] when parameter == MessageTemplate.PayloadParameter => empty,
+            [] or [null] or [{ BaseObject: "" }] => throw CommandException.InvalidArgument(
+                $"-{parameter} {{{script}}} returned no value; check the property name, or return a default for such objects",
+                $"To send objects without -{parameter}, pipe them to another call.",
+                input),
+            [var one] when parameter != MessageTemplate.PayloadParameter || one.BaseObject is not byte => one,
             _ => given.ToArray(),
         };
     }

@@ -15,7 +15,7 @@ internal static class MessageEdits
     public static Message Apply(WiberMessage message)
     {
         Message stored = message.Stored;
-        OutgoingMessage parts = QuietTemplate().ReadParts(MessageRow.Of(message), MessageArguments.None);
+        OutgoingMessage parts = MessageTemplate.ReadParts(MessageRow.Of(message), MessageArguments.None);
         Message edited = ApplyPayload(message);
         return HasSameParts(parts, stored) ? edited : edited with
         {
@@ -33,20 +33,12 @@ internal static class MessageEdits
     /// <summary>Like <see cref="Apply"/>, but only for the payload.</summary>
     public static Message ApplyPayload(WiberMessage message)
     {
-        // Add-Member replaces the property with another kind.
-        PSPropertyInfo property = PSObject.AsPSObject(message).Properties[nameof(message.Payload)];
-        if (property is PSProperty && !message.MayBeEdited)
+        if (!HasNewPayload(message, out object? payload))
         {
             return message.Stored;
         }
 
-        object? payload = property.Value;
-        if (HasSamePayload(payload, message.Stored))
-        {
-            return message.Stored;
-        }
-
-        OutgoingMessage written = QuietTemplate().ReplacePayload(
+        OutgoingMessage written = new MessageTemplate(new PayloadWriter(asJson: false)).ReplacePayload(
             new OutgoingMessage { Payload = default, ContentType = message.ContentType }, payload ?? DBNull.Value, keepsType: false);
         ReadOnlySpan<byte> bytes = written.Payload.Span;
         bool isJson = PayloadForm.IsJson(written.ContentType);
@@ -61,6 +53,16 @@ internal static class MessageEdits
                 ? JsonSerializer.Deserialize<JsonElement>(bytes)
                 : JsonSerializer.SerializeToElement(isBinary ? Convert.ToBase64String(bytes) : Encoding.UTF8.GetString(bytes)),
         };
+    }
+
+    /// <summary>Whether a script has changed the payload. This does not parse a payload that no script has read.</summary>
+    public static bool HasNewPayload(WiberMessage message, out object? payload)
+    {
+        // Add-Member replaces the property with another kind.
+        PSPropertyInfo property = PSObject.AsPSObject(message).Properties[nameof(message.Payload)];
+        bool mayBeNew = property is not PSProperty || message.MayBeEdited;
+        payload = mayBeNew ? property.Value : null;
+        return mayBeNew && !HasSamePayload(payload, message.Stored);
     }
 
     /// <summary>Applies the changes of a Headers table to the list, which also has binary, null and repeated headers.</summary>
@@ -89,10 +91,11 @@ internal static class MessageEdits
         return headers;
     }
 
-    /// <summary>Whether a value is the payload as it was received, with or without -AsJson.</summary>
-    public static bool HasSamePayload(object? value, Message stored) =>
-        AreEqual(value, PayloadReader.Read(stored, asJson: false)) || AreEqual(value, PayloadReader.Read(stored, asJson: true))
-        || (stored.ContentType is null && AreEqual(value, PayloadReader.Restore(stored)));
+    /// <summary>Whether a value is the payload as it was received, with or without -AsJson, or its text.</summary>
+    public static bool HasSamePayload(object? value, Message stored) => Argument.Base(value) is DBNull
+        ? stored.IsPayloadNull
+        : AreEqual(value, PayloadReader.Read(stored, asJson: false)) || AreEqual(value, PayloadReader.Read(stored, asJson: true))
+            || (stored is { IsPayloadNull: false, Encoding: null } && AreEqual(value, stored.GetText()));
 
     /// <summary>Compares everything except the payload and the ID.</summary>
     public static bool HasSameParts(OutgoingMessage copy, Message stored)
@@ -109,18 +112,16 @@ internal static class MessageEdits
                 && AreEqual(new WiberHeader(pair.First).Value, new WiberHeader(pair.Second).Value));
     }
 
-    private static MessageTemplate QuietTemplate() => new(new PayloadWriter(asJson: false, null, (_, _) => { }), (_, _) => { });
-
-    private static bool AreEqual(object? value, object? received) => (Argument.Base(value), received) switch
+    private static bool AreEqual(object? value, object? received) => (Argument.Base(value), Argument.Base(received)) switch
     {
-        (null or DBNull, _) => received is null,
+        (null, _) => received is null,
+        (InvalidJson invalid, InvalidJson other) => invalid.ToString() == other.ToString(),
         ({ } plain, byte[] bytes) => PayloadWriter.FindBytes(plain)?.AsSpan().SequenceEqual(bytes) is true,
-        (PSCustomObject, PSObject { BaseObject: PSCustomObject } other) =>
-            AreEqual(Flatten(PSObject.AsPSObject(value)), Flatten(other)),
+        (PSCustomObject, PSCustomObject) => AreEqual(Flatten(PSObject.AsPSObject(value)), Flatten(PSObject.AsPSObject(received))),
         (IDictionary table, IDictionary other) => AreEqual(table.Keys, other.Keys) && AreEqual(table.Values, other.Values),
         (ICollection list and not IDictionary, ICollection other and not IDictionary) =>
             list.Count == other.Count && list.Cast<object?>().Zip(other.Cast<object?>(), AreEqual).All(isEqual => isEqual),
-        ({ } plain, _) => plain.Equals(Argument.Base(received)),
+        ({ } plain, var other) => plain.Equals(other),
     };
 
     private static object?[] Flatten(PSObject value) => [.. value.Properties.SelectMany(each => (object?[])[each.Name, each.Value])];

@@ -14,6 +14,14 @@ public sealed class MessageRevival : PSTypeConverter
     /// <summary>The hidden property in which a message takes itself along.</summary>
     private const string StoredProperty = "Stored";
 
+    /// <summary>The hidden property that records whether the message was read with -AsJson.</summary>
+    private const string AsJsonProperty = "ReadAsJson";
+
+    /// <summary>Whether the message was read with -AsJson, and no script has replaced its payload with text.</summary>
+    public static bool GetReadAsJson(PSObject message) =>
+        message.BaseObject is WiberMessage { AsJson: true } read
+        && !(MessageEdits.HasNewPayload(read, out object? payload) && Parameters.Argument.Base(payload) is string);
+
     /// <summary>The message in the format of the HTTP API, with the script's changes.</summary>
     public static string GetStored(PSObject message) =>
         JsonSerializer.Serialize(MessageEdits.Apply((WiberMessage)message.BaseObject), WiberJsonContext.Default.Message);
@@ -28,16 +36,11 @@ public sealed class MessageRevival : PSTypeConverter
         var copy = (PSObject)sourceValue;
         string? Read(string name) => copy.Properties[name]?.Value as string;
         Message stored = JsonSerializer.Deserialize(Read(StoredProperty)!, WiberJsonContext.Default.Message)!;
-        object? payload = PayloadReader.Read(stored, asJson: false);
-        if (payload is string text && Read(nameof(WiberMessage.Payload)) != text)
-        {
-            payload = PayloadReader.Read(stored, asJson: true);
-        }
-
+        bool asJson = copy.Properties[AsJsonProperty]?.Value is true;
         string config = Read(nameof(WiberMessage.Config)) ?? "";
         return Read(nameof(WiberGroupMessage.Group)) is { } group
-            ? new WiberGroupMessage(stored, payload, config, group, Read(nameof(WiberGroupMessage.Member)) ?? "", commit: null)
-            : new WiberMessage(stored, payload, config);
+            ? new WiberGroupMessage(stored, asJson, config, group, Read(nameof(WiberGroupMessage.Member)) ?? "", commit: null)
+            : new WiberMessage(stored, asJson, config);
     }
 
     /// <inheritdoc/>

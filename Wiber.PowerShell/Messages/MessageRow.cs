@@ -32,7 +32,12 @@ internal sealed class MessageRow
     /// <summary>What a stored message says of where it is, and a job of where it ran. The copy has its own place.</summary>
     private static readonly HashSet<string> Origin = new(
         [
-            .. typeof(WiberGroupMessage).GetProperties().Select(property => property.Name),
+            .. Parts,
+            .. ((Type[])[typeof(WiberGroupMessage), typeof(WiberDeadLetter), typeof(WiberDelayedMessage)])
+                .SelectMany(type => type.GetProperties(), (_, property) => property.Name),
+            nameof(Message.Hlc),
+            nameof(Message.TimestampBoundMs),
+            nameof(Message.CorrectedBoundMs),
             "Value",
             "RunspaceId",
             "PSComputerName",
@@ -54,7 +59,10 @@ internal sealed class MessageRow
             _cells = new Dictionary<string, PSPropertyInfo>(StringComparer.OrdinalIgnoreCase);
             foreach (PSPropertyInfo property in whole.Properties)
             {
-                string name = Parts.Contains(property.Name) ? property.Name : FindPart(property.Name) ?? property.Name;
+                // Names that differ only in their spelling must not merge.
+                string name = FindPart(property.Name) is { } part && whole.Properties[part] is null && !_cells.ContainsKey(part)
+                    ? part
+                    : property.Name;
                 _cells[name] = property;
             }
         }
@@ -79,25 +87,27 @@ internal sealed class MessageRow
     public bool IsFullCopy => _cells is not null && Has(nameof(WiberMessage.HybridTime)) && Has(nameof(WiberMessage.ReplyBefore));
 
     /// <summary>True for an empty line of a table with payloads.</summary>
-    public bool IsEmptyLine => HasPayload && Argument.Base(Payload) is "" && IsBlank;
+    public bool IsEmptyLine => HasPayload && IsBlank && Argument.Base(Payload) is "";
 
     /// <summary>Whether it is a row of several columns that are all empty.</summary>
-    public bool IsBlank => _cells?.Count > 1 && _cells.Values.All(cell => Argument.Base(cell.Value) is null or "");
+    public bool IsBlank => _cells?.Count > 1 && _cells.Values.All(cell => Argument.Base(cell.Value) is null or "") && HasOnlyBlankCells;
 
-    /// <summary>Whether it is a row of any number of columns that have at most white space.</summary>
-    public bool HasOnlyBlankCells => _cells?.Count > 0
-        && _cells.Values.All(cell =>
-            Argument.Base(cell.Value) switch { string text => string.IsNullOrWhiteSpace(text), var other => other is null });
+    /// <summary>Whether it is a row whose cells have at most white space. An object that has only nulls is not a row of text.</summary>
+    public bool HasOnlyBlankCells => _cells is not null
+        && _cells.Values.All(cell => Argument.Base(cell.Value) is var value && (value is null || (value is string text && text.Trim() == "")))
+        && _cells.Values.Any(cell => cell.Value is not null);
 
     /// <summary>The name of a single column of text; null if there are more, or it is something else.</summary>
     public string? OnlyColumn => _cells?.Count == 1 && _cells.Values.Single() is { Value: null or string } only ? only.Name : null;
 
-    /// <summary>Names of what is not sent, if this has a payload.</summary>
+    /// <summary>The properties that are neither a field nor, in a copy of a stored message, its position.</summary>
     public IEnumerable<string> Rest
     {
         get
         {
-            HashSet<string> known = Find(nameof(Message.Offset)) is null ? Parts : Origin;
+            bool isCopy = (Has(nameof(Message.Topic)) && Has(nameof(Message.Offset)))
+                || _whole.TypeNames[0].Contains($"Selected.{typeof(WiberMessage).Namespace}.", StringComparison.Ordinal);
+            HashSet<string> known = isCopy ? Origin : Parts;
             return (_cells?.Keys ?? _whole.Properties.Select(property => property.Name)).Where(name => !known.Contains(name));
         }
     }
@@ -118,7 +128,7 @@ internal sealed class MessageRow
     /// <summary>The part that a name means with spaces and hyphens; null if it means none.</summary>
     private static string? FindPart(string written)
     {
-        string plain = string.Concat(written.Where(char.IsAsciiLetter));
+        string plain = string.Concat(written.Where(each => !char.IsWhiteSpace(each) && each is not ('-' or '_')));
         return plain.Length < written.Length && Parts.Contains(plain) ? plain : null;
     }
 

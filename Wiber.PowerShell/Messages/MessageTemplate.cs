@@ -10,8 +10,7 @@ namespace Wiber.PowerShell.Messages;
 
 /// <summary>Makes messages of the objects that come through a pipeline.</summary>
 /// <param name="payloads">Writes the payloads.</param>
-/// <param name="warnOnce">Is told what of an object is not sent: the kind, and the words for the first of this kind.</param>
-internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, string> warnOnce)
+internal sealed class MessageTemplate(PayloadWriter payloads)
 {
     /// <summary>The parameter of the payload, where that is not the object itself.</summary>
     public const string PayloadParameter = "InputObject";
@@ -30,6 +29,9 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         ConditionArgument.Parameter,
     ];
 
+    /// <summary>Whether the objects come from a pipeline, which may have read them from a file.</summary>
+    public bool IsPiped { get; init; }
+
     /// <summary>
     /// Makes a message: of a message a copy, of an object with a property Payload what its properties say, else of a payload.
     /// </summary>
@@ -42,15 +44,23 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         MessageRow? row = MessageRow.Of(input);
         if (row?.IsEmptyLine is true)
         {
-            warnOnce(nameof(row.IsEmptyLine), "Empty table rows are not sent.");
             return null;
         }
 
         OutgoingMessage parts = ReadParts(row, given);
         Message? original = row?.Original;
         bool isReplaced = given.TryGet(PayloadParameter, out object? payload);
-        payload = isReplaced ? payload : row?.Value(nameof(Message.Payload));
-        bool hasSamePayload = original is not null && MessageEdits.HasSamePayload(payload, original);
+        bool hasSamePayload;
+        if (!isReplaced && Argument.Base(input) is WiberMessage received)
+        {
+            hasSamePayload = !MessageEdits.HasNewPayload(received, out payload);
+        }
+        else
+        {
+            payload = isReplaced ? payload : row?.Value(nameof(Message.Payload));
+            hasSamePayload = original is not null && MessageEdits.HasSamePayload(payload, original);
+        }
+
         if (parts.Id is not null && !given.TryGet(nameof(Message.Id), out _) && IsChangedCopy(row!, parts, given, hasSamePayload))
         {
             // With the original's ID, the topic would discard it as a duplicate.
@@ -59,19 +69,15 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
 
         Message? stored = (Argument.Base(input) as WiberMessage)?.Stored;
         parts = parts with { Clock = parts.Timestamp == stored?.ClientTimestamp ? stored?.GetClock() : null };
+        bool keepsType = given.TryGet(nameof(Message.ContentType), out _);
         if (isReplaced || (stored is not null && !hasSamePayload))
         {
-            return ReplacePayload(parts, payload, keepsType: given.TryGet(nameof(Message.ContentType), out _));
+            return ReplacePayload(parts, payload, keepsType);
         }
 
         if (stored is not null)
         {
-            return parts with
-            {
-                Payload = stored.IsPayloadNull ? default : stored.GetBytes(),
-                IsPayloadNull = stored.IsPayloadNull,
-                IsCopy = true,
-            };
+            return Copy(parts, stored);
         }
 
         if (row is { IsFullCopy: true } && (row.HasPayload
@@ -87,7 +93,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         if (row?.HasPayload is not true)
         {
             RequireColumns(row?.OnlyColumn, input, "use -Payload { $_ }");
-            return WithPayload(parts, input);
+            return RequireDecoded(WithPayload(parts, input), input, "use -Payload { $_ }");
         }
 
         if (row[ConditionArgument.Parameter] is not null && !given.TryGet(ConditionArgument.Parameter, out _))
@@ -100,10 +106,16 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
 
         if (row.Rest.ToArray() is { Length: > 0 } rest)
         {
-            warnOnce(
-                nameof(row.Rest),
-                $"These properties are not sent: {string.Join(", ", rest)}. If an object has a Payload property, its value is the payload. "
-                + "Use -Payload { $_ } to send the whole object.");
+            throw CommandException.InvalidArgument(
+                $"the object has a Payload property, so {string.Join(", ", rest)} would not be sent; use -Payload {{ $_ }} to send the whole "
+                + "object, or -Payload { $_.Payload } to send only that property",
+                "An object with a Payload property describes a message, and can have only the fields of one.",
+                input);
+        }
+
+        if (hasSamePayload)
+        {
+            return Copy(parts, original!);
         }
 
         RequireNoLostBytes(row, nameof(Message.Payload), input);
@@ -112,20 +124,33 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
             RequireNoLostBytes(row, nameof(Message.Key), input);
         }
 
-        // Export-Csv writes a Boolean as True or False, which is not JSON.
-        return WithPayload(
-            parts,
-            Argument.Base(row.Payload) is ("True" or "False") and string flag && PayloadForm.IsJson(parts.ContentType)
-                ? bool.Parse(flag)
-                : row.Payload);
+        OutgoingMessage message = WithPayload(parts, PayloadForm.IsJson(parts.ContentType) ? ReadJsonCell(row) : row.Payload);
+        return RequireDecoded(message, input, "use -Payload { $_.Payload }");
     }
 
     /// <summary>Sets a new payload. Unless <paramref name="keepsType"/> is true, the content type remains only if it fits.</summary>
     public OutgoingMessage ReplacePayload(OutgoingMessage parts, object? payload, bool keepsType)
     {
-        OutgoingMessage replaced = WithPayload(parts with { ContentType = null }, payload);
-        return keepsType || Fits(parts.ContentType, replaced) ? replaced with { ContentType = parts.ContentType } : replaced;
+        OutgoingMessage replaced = WithPayload(keepsType ? parts : parts with { ContentType = null }, payload);
+        return Fits(parts.ContentType, replaced) ? replaced with { ContentType = parts.ContentType } : replaced;
     }
+
+    /// <summary>A copy with another content type must fit that type.</summary>
+    private static OutgoingMessage Copy(OutgoingMessage parts, Message stored) => parts with
+    {
+        Payload = stored.IsPayloadNull ? default : stored.GetBytes(),
+        IsPayloadNull = stored.IsPayloadNull,
+        IsCopy = parts.ContentType is null || parts.ContentType == stored.ContentType,
+    };
+
+    /// <summary>An export has the value of a JSON string, Boolean or null instead of its JSON. Preview begins with the JSON.</summary>
+    private static object ReadJsonCell(MessageRow row) => (Argument.Base(row.Payload), Argument.Base(row[nameof(WiberMessage.Preview)])) switch
+    {
+        (string text, string and ['"', ..]) => JsonText.Write(text),
+        ("" or DBNull, "null") => "null",
+        (("True" or "False") and string flag, _) => bool.Parse(flag),
+        _ => row.Payload,
+    };
 
     /// <summary>
     /// Whether the row has the ID of a stored message from which it differs. An export has no original to compare with, so only the
@@ -179,47 +204,37 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
     }
 
     /// <summary>Lines of a file that were not taken apart would be sent as they are, and look like data.</summary>
-    private void RequireColumns(string? onlyColumn, object? input, string remedy)
+    private static void RequireColumns(string? onlyColumn, object? input, string remedy)
     {
-        const string Help = "Specify the column separator with Import-Csv -Delimiter, or skip the lines above the header: Get-Content FILE "
-            + "| Select-Object -Skip 1 | ConvertFrom-Csv.";
-        if (onlyColumn?.AsSpan().IndexOfAny(";\t|,=`") >= 0)
+        if (onlyColumn?.AsSpan().IndexOfAny(" ;\t|,=`") >= 0)
         {
-            // So do all lines behind it.
+            // So would all later lines.
             throw new CommandException(
-                new Failure(
-                    "InvalidArgument",
-                    ErrorCategory.InvalidArgument,
-                    $"{Help} To send the object unchanged, {remedy}.",
-                    EndsPipeline: true),
-                $"the object has a single column, \"{onlyColumn}\"; the table was probably not split into columns",
+                new Failure("InvalidArgument", ErrorCategory.InvalidArgument, "Check how the file is read.", EndsPipeline: true),
+                $"the object has a single column, \"{onlyColumn}\"; the table was probably not split into columns. Specify Import-Csv "
+                + "-Delimiter, or skip the lines above the header: Get-Content FILE | Select-Object -Skip 1 | ConvertFrom-Csv. To send the "
+                + $"object unchanged, {remedy}",
                 input);
-        }
-
-        if (onlyColumn?.Contains(' ', StringComparison.Ordinal) is true)
-        {
-            warnOnce(
-                nameof(RequireColumns), $"An object has a single column, \"{onlyColumn}\", which may be the title line of a table. {Help}");
         }
     }
 
     /// <summary>Creates a job whose payload is the whole object, or returns null for an empty row of a table.</summary>
     /// <exception cref="CommandException">The object cannot be a payload.</exception>
-    public OutgoingMessage? CreateJob(object? input, MessageArguments arguments, bool isPiped)
+    public OutgoingMessage? CreateJob(object? input, MessageArguments arguments)
     {
         MessageRow? row = MessageRow.Of(input);
-        if (row is not null && (isPiped ? row.HasOnlyBlankCells : row.IsBlank))
+        if (row is not null && (IsPiped ? row.HasOnlyBlankCells : row.IsBlank))
         {
-            warnOnce(nameof(row.IsBlank), "Empty table rows start no job.");
             return null;
         }
 
         RequireColumns(row?.OnlyColumn, input, "pass it as a hashtable");
-        return ReplacePayload(ReadParts(row: null, arguments.For(input, warnOnce)), input, keepsType: false);
+        OutgoingMessage job = WithPayload(ReadParts(row: null, IsPiped ? arguments.For(input) : arguments), input);
+        return RequireDecoded(job, input, "pass it as an argument");
     }
 
     /// <summary>Reads every field except the payload.</summary>
-    public OutgoingMessage ReadParts(MessageRow? row, MessageArguments given)
+    public static OutgoingMessage ReadParts(MessageRow? row, MessageArguments given)
     {
         object? Find(string name) => given.TryGet(name, out object? value) ? value : row?.HasPayload is true ? row[name] : null;
         var key = KeyArgument.Read(Find(nameof(Message.Key)));
@@ -241,11 +256,11 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
             message,
             given.TryGet(nameof(Message.Headers), out object? headers)
                 ? headers
-                : ChooseHeaders(Find(nameof(Message.HeaderList)), row));
+                : ChooseHeaders(Find(nameof(Message.HeaderList)), row?.HasPayload is true ? row : null));
     }
 
     /// <summary>Prefers the list, which also has binary, null and repeated headers. In a CSV row, both are JSON.</summary>
-    private object? ChooseHeaders(object? list, MessageRow? row)
+    private static object? ChooseHeaders(object? list, MessageRow? row)
     {
         object? table = row?[nameof(Message.Headers)];
 
@@ -274,7 +289,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
     }
 
     /// <summary>Reads a table of headers that is given as JSON text, or as the output of ConvertFrom-Json.</summary>
-    private object? ReadTable(object? value)
+    private static object? ReadTable(object? value)
     {
         if (Argument.Base(value) is PSCustomObject)
         {
@@ -298,11 +313,10 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         }
         catch (JsonException)
         {
-            warnOnce(
-                nameof(ReadTable),
-                $"Headers are not sent: \"{text}\" is neither a hashtable such as @{{ source = 'web' }} "
-                + "nor JSON such as {\"source\":\"web\"}.");
-            return null;
+            throw CommandException.InvalidArgument(
+                $"the Headers column, \"{text}\", is neither a hashtable nor JSON such as {{\"source\":\"web\"}}; correct or exclude it",
+                "Use Select-Object -ExcludeProperty Headers, or -Headers.",
+                text);
         }
     }
 
@@ -340,42 +354,35 @@ internal sealed class MessageTemplate(PayloadWriter payloads, Action<string, str
         }
 
         (byte[] bytes, string? contentType, string? types) = payloads.Write(payload);
-        OutgoingMessage message = parts with { Payload = bytes, ContentType = parts.ContentType ?? contentType };
-        message = types is null ? message : message.WithHeaders(new MessageHeader(PayloadTypes.Header, types));
-        if (IsMisread(message))
+        if (PayloadForm.IsJson(contentType) && parts.ContentType is { } declared && !PayloadForm.IsJson(declared)
+            && Argument.Base(payload) is not bool)
         {
-            warnOnce(
-                nameof(IsMisread),
-                "The text contains characters that indicate a file was read with the wrong encoding. Windows PowerShell writes files in "
-                + "the Windows code page. Read them with Get-Content or Import-Csv and -Encoding ansi, or a code page number such as "
-                + "1252.");
+            throw CommandException.InvalidArgument(
+                $"the payload would be sent as JSON, but its content type is {declared}; convert it to a string or to bytes first",
+                "Or omit the content type.",
+                payload);
         }
 
-        return message;
+        OutgoingMessage message = parts with { Payload = bytes, ContentType = parts.ContentType ?? contentType };
+        return types is null ? message : message.WithHeaders(new MessageHeader(PayloadTypes.Header, types));
     }
 
-    /// <summary>
-    /// True where the sign stands for what could not be read, or text has zeros in it, as UTF-16 has that was taken for UTF-8.
-    /// </summary>
-    private static bool IsMisread(OutgoingMessage message) =>
-        (message.ContentType != PayloadWriter.BytesType && message.Payload.Span.IndexOf("\uFFFD"u8) >= 0)
-        || (PayloadForm.IsText(message.ContentType) && message.Payload.Span.Contains((byte)0))
-        || ((string?[])[message.Key, message.Sender, message.Recipient]).Any(text => text?.Contains('\uFFFD') is true);
+    /// <summary>PowerShell replaces the bytes of a file that are not UTF-8 with U+FFFD, and reads UTF-16 as text with zeros.</summary>
+    private OutgoingMessage RequireDecoded(OutgoingMessage message, object? input, string remedy)
+    {
+        bool isText = PayloadForm.IsText(message.ContentType);
+        bool isMisread = IsPiped
+            && (((isText || PayloadForm.IsJson(message.ContentType)) && message.Payload.Span.IndexOf("\uFFFD"u8) >= 0)
+                || (isText && message.Payload.Span.Contains((byte)0))
+                || ((string?[])[message.Key, message.Sender, message.Recipient]).Any(text => text?.Contains('\uFFFD') is true));
+        return !isMisread ? message : throw CommandException.InvalidArgument(
+            "the text has U+FFFD or U+0000, as when a file is read with the wrong encoding; read it with -Encoding ansi, unicode or a "
+            + $"code page such as 1252. To send it unchanged, {remedy}",
+            "Windows PowerShell writes files in the Windows code page.",
+            input);
+    }
 
     /// <summary>Whether a payload that takes the place of another one may be of its type: XML stays XML, JSON only if it still is.</summary>
     private static bool Fits(string? contentType, OutgoingMessage payload) => payload.ContentType is null && contentType is not null
-        && (PayloadForm.IsText(contentType) || (PayloadForm.IsJson(contentType) && IsJson(payload.Payload)));
-
-    private static bool IsJson(ReadOnlyMemory<byte> text)
-    {
-        try
-        {
-            using JsonDocument document = JsonDocument.Parse(text);
-            return true;
-        }
-        catch (JsonException)
-        {
-            return false;
-        }
-    }
+        && (PayloadForm.IsText(contentType) || (PayloadForm.IsJson(contentType) && PayloadForm.Fits(contentType, payload.Payload.Span)));
 }

@@ -1,4 +1,3 @@
-using System.Collections.Specialized;
 using System.Globalization;
 using System.Management.Automation;
 using System.Numerics;
@@ -11,26 +10,27 @@ namespace Wiber.PowerShell.Messages;
 /// <summary>Turns JSON into PowerShell objects.</summary>
 internal static class ObjectReader
 {
-    /// <summary>What PowerShell hangs on every object; a property of such a name is refused.</summary>
-    private static readonly string[] ReservedNames = ["PSObject", "PSBase", "PSAdapted", "PSExtended", "PSTypeNames"];
+    /// <summary>A double holds every number with this many digits.</summary>
+    private const int DoubleDigits = 15;
 
-    /// <summary>
-    /// Reads JSON as objects: numbers, strings, arrays, and for what stands in braces custom objects, or tables if it has names
-    /// that properties cannot have.
-    /// </summary>
+    /// <summary>The members that every object has, so that no property can have these names.</summary>
+    private static readonly string[] ReservedNames = ["PSObject", "PSBase", "PSAdapted", "PSExtended", "PSTypeNames", "ToString"];
+
+    /// <summary>Reads JSON. An object becomes a custom object, or a hashtable if properties cannot have its names.</summary>
     /// <param name="json">The value.</param>
     /// <param name="types">Its <see cref="PayloadTypes"/>. They are ignored where they do not fit the value.</param>
-    /// <exception cref="InvalidOperationException">A string has an unpaired surrogate.</exception>
-    public static object? Read(JsonElement json, JsonElement types = default) => json.ValueKind switch
+    /// <returns>The value, or an <see cref="InvalidJson"/> if it has a duplicate name or an unpaired surrogate.</returns>
+    public static object? Read(JsonElement json, JsonElement types = default)
     {
-        JsonValueKind.Object => ReadObject(json, types),
-        JsonValueKind.Array => ReadArray(json, types),
-        JsonValueKind.String => ReadString(json.GetString()!, types),
-        JsonValueKind.Number => ReadNumber(json),
-        JsonValueKind.True => true,
-        JsonValueKind.False => false,
-        _ => null,
-    };
+        try
+        {
+            return ReadValue(json, types);
+        }
+        catch (InvalidOperationException error)
+        {
+            return new InvalidJson(json.GetRawText(), error.Message);
+        }
+    }
 
     /// <summary>Returns the value of the declared type, or the text if it has none or is not of that type.</summary>
     public static object ReadString(string text, JsonElement type)
@@ -63,62 +63,74 @@ internal static class ObjectReader
     private static bool CanSwapDayAndMonth(string text) =>
         Regex.IsMatch(text, @"^(?:[^0-9]*[0-9]{1,2}[./-] ?|\s*[0-9]{1,2} +)[0-9]{1,2}(?![0-9])");
 
+    private static object? ReadValue(JsonElement json, JsonElement types) => json.ValueKind switch
+    {
+        JsonValueKind.Object => ReadObject(json, types),
+        JsonValueKind.Array => ReadArray(json, types),
+        JsonValueKind.String => ReadString(json.GetString()!, types),
+        JsonValueKind.Number => ReadNumber(json),
+        JsonValueKind.True => true,
+        JsonValueKind.False => false,
+        _ => null,
+    };
+
     private static object?[] ReadArray(JsonElement json, JsonElement types)
     {
         JsonElement[] items =
             types.ValueKind == JsonValueKind.Array && types.GetArrayLength() > 0 ? [.. types.EnumerateArray()] : [default];
-        return [.. json.EnumerateArray().Select((item, index) => Read(item, items[Math.Min(index, items.Length - 1)]))];
+        return [.. json.EnumerateArray().Select((item, index) => ReadValue(item, items[Math.Min(index, items.Length - 1)]))];
     }
 
-    /// <summary>
-    /// Names in PowerShell do not differ by case alone; of several the last one counts, as in ConvertFrom-Json.
-    /// </summary>
     private static object ReadObject(JsonElement json, JsonElement types)
     {
         Dictionary<string, JsonElement>? declared = types.ValueKind != JsonValueKind.Object
             ? null
             : types.EnumerateObject().DistinctBy(each => each.Name).ToDictionary(each => each.Name, each => each.Value);
-        IEnumerable<(string Name, object? Value)> members = json.EnumerateObject()
-            .Select(each => (each.Name, Read(each.Value, declared?.GetValueOrDefault(each.Name) ?? default)));
-        if (declared?.GetValueOrDefault("") is { ValueKind: JsonValueKind.String } own && own.ValueEquals(PayloadTypes.Hashtable))
+        (string Name, object? Value)[] members =
+            [.. json.EnumerateObject().Select(each => (each.Name, ReadValue(each.Value, declared?.GetValueOrDefault(each.Name) ?? default)))];
+        bool isHashtable =
+            declared?.GetValueOrDefault("") is { ValueKind: JsonValueKind.String } own && own.ValueEquals(PayloadTypes.Hashtable);
+        var names = new HashSet<string>(members.Length, StringComparer.OrdinalIgnoreCase);
+        if (isHashtable || !Array.TrueForAll(members, each => IsPropertyName(each.Name) && names.Add(each.Name)))
         {
             return new WiberHashtable(members);
-        }
-
-        if (!json.EnumerateObject().All(property => IsPropertyName(property.Name)))
-        {
-            return ReadTable(members);
         }
 
         var read = new PSObject();
         foreach ((string name, object? value) in members)
         {
-            read.Properties.Remove(name);
             read.Properties.Add(new PSNoteProperty(name, value));
         }
 
-        return read;
+        return JsonText.Attach(read);
     }
 
-    /// <summary>What a custom object cannot hold, a table can: <c>$_.Payload['']</c>.</summary>
-    private static OrderedDictionary ReadTable(IEnumerable<(string Name, object? Value)> members)
+    /// <summary>Returns the first type that holds the number. If none does, the nearest double keeps the digits as its text.</summary>
+    private static object ReadNumber(JsonElement json)
     {
-        var read = new OrderedDictionary(StringComparer.OrdinalIgnoreCase);
-        foreach ((string name, object? value) in members)
+        if (json.TryGetInt64(out long whole))
         {
-            read[name] = value;
+            return json.TryGetInt32(out int small) ? small : (object)whole;
         }
 
-        return read;
-    }
+        CultureInfo culture = CultureInfo.InvariantCulture;
+        string text = json.GetRawText();
+        double nearest = double.Parse(text, culture);
 
-    /// <summary>The first type that holds the number as it stands there: a decimal takes 1e-30 for 0.</summary>
-    private static object ReadNumber(JsonElement json) =>
-        json.TryGetInt32(out int small) ? small
-        : json.TryGetInt64(out long whole) ? whole
-        : json.TryGetDecimal(out decimal exact) && (double)exact == json.GetDouble() ? exact
-        : BigInteger.TryParse(json.GetRawText(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out BigInteger large) ? large
-        : json.GetDouble();
+        // A decimal rounds silently: it reads 1e-30 as 0.
+        if (json.TryGetDecimal(out decimal exact)
+            && (exact.ToString(culture) == text || (text.Length <= DoubleDigits && exact != 0 && (double)exact == nearest)))
+        {
+            return exact;
+        }
+
+        if (BigInteger.TryParse(text, NumberStyles.AllowLeadingSign, culture, out BigInteger large))
+        {
+            return large;
+        }
+
+        return nearest.ToString(culture).Equals(text, StringComparison.OrdinalIgnoreCase) ? nearest : SentText.Attach(nearest, text);
+    }
 
     /// <summary>The base class unescapes its text, which changes the address.</summary>
     private sealed class SentUri(string text) : Uri(text, UriKind.RelativeOrAbsolute)

@@ -4,22 +4,21 @@ using System.Globalization;
 using System.Management.Automation;
 using System.Numerics;
 using System.Text.Json;
+using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Text;
+using Wiber.PowerShell.Errors;
 
 namespace Wiber.PowerShell.Messages;
 
-/// <summary>
-/// Writes PowerShell objects as JSON. Tables, lists and custom objects are data, and written whole. Of other objects, such as a
-/// process, one leads to the next without end, so they are followed only so far; what lies deeper is written as text, as
-/// ConvertTo-Json does, and so is what an object says of itself within itself.
-/// </summary>
-/// <param name="dataDepth">How many levels of data are written.</param>
-/// <param name="objectDepth">How many levels are written from the first object on that is not data.</param>
-internal sealed class ObjectWriter(int dataDepth, int objectDepth)
+/// <summary>Writes a PowerShell object as JSON. It writes the whole object, or rejects it.</summary>
+/// <param name="depthMax">How many levels the object may have.</param>
+internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
 {
-    /// <summary>What every reader of a message takes: 64 levels, with those around the payload.</summary>
+    /// <summary>The default limit of a payload. Readers accept 64 levels, including those around the payload.</summary>
     public const int DepthMax = 60;
+
+    private const int ShownStepsMax = 8;
 
     private static readonly JsonWriterOptions Compact = new()
     {
@@ -29,30 +28,38 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
     private readonly Stack<string> _path = new();
     private readonly Stack<object> _around = new();
 
-    /// <summary>Where something was first written as text because it lies too deep, such as a.b[0].c; null if nothing was.</summary>
-    public string? FirstCut { get; private set; }
-
     /// <summary>Whether the methods that write a value return its <see cref="PayloadTypes"/>.</summary>
     public bool DescribesTypes { get; init; }
 
-    /// <summary>Writes an object. More than a message can hold is not written to its end.</summary>
+    /// <summary>The size after which the JSON is incomplete. The caller must reject it, and some collections are infinite.</summary>
+    public int BytesMax { get; init; } = int.MaxValue;
+
+    /// <exception cref="CommandException">JSON cannot hold the whole object.</exception>
     public (byte[] Json, string? Types) Write(object? value)
     {
         using var buffer = new MemoryStream();
         string? types;
         using (var writer = new Utf8JsonWriter(buffer, Compact))
         {
-            types = Write(writer, value, dataDepth);
+            types = Write(writer, value);
         }
 
         return (buffer.ToArray(), types);
     }
 
-    private string? Write(Utf8JsonWriter writer, object? value, int depth)
+    private string? Write(Utf8JsonWriter writer, object? value)
     {
         object? plain = value is PSObject wrapped && wrapped.BaseObject is not PSCustomObject ? wrapped.BaseObject : value;
         OpaqueValues.RequireNoSecret(plain);
-        if (TryWriteScalar(writer, OpaqueValues.FindXml(plain) ?? plain))
+        bool mayHaveText = value is PSObject && plain is double or DateTime or DateTimeOffset or DateOnly or TimeOnly;
+        string? sent = mayHaveText ? SentText.Find(value) : null;
+        if (sent is not null && plain is double)
+        {
+            writer.WriteRawValue(sent);
+            return null;
+        }
+
+        if (TryWriteScalar(writer, sent ?? OpaqueValues.FindText(plain) ?? plain))
         {
             // A number is a string only if it is not finite.
             return !DescribesTypes || plain is null || (plain is double number && double.IsFinite(number))
@@ -60,45 +67,49 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
                 : PayloadTypes.OfString(plain.GetType());
         }
 
-        bool isData = plain is PSObject or IEnumerable;
-
-        // The string form of a table has none of its data, so -Depth does not cut it.
-        int left = OpaqueValues.IsTable(plain) ? Math.Max(depth, 1) : isData ? depth : Math.Min(depth, objectDepth);
-        if (left <= 0 || _around.Contains(plain!, ReferenceEqualityComparer.Instance))
+        if (IsInFile && plain is not (PSObject or IEnumerable))
         {
-            FirstCut ??= string.Concat(_path.Reverse()).TrimStart('.');
+            // A file's folder, drive and provider lead to the whole file system, and their names identify them.
             writer.WriteStringValue(WholeText.Require(LanguagePrimitives.ConvertTo<string>(value), "text"));
             return null;
+        }
+
+        if (_around.Contains(plain!, ReferenceEqualityComparer.Instance))
+        {
+            throw Reject("refers to an object that contains it");
+        }
+
+        if (_around.Count >= depthMax)
+        {
+            throw Reject($"exceeds the limit of {depthMax} levels");
         }
 
         _around.Push(plain!);
         string? types = plain switch
         {
-            IDictionary table => WriteMembers(writer, ReadTable(table), left - 1, isHashtable: true),
-            DataSet set =>
-                WriteMembers(writer, set.Tables.Cast<DataTable>().Select(each => (each.TableName, (object?)each)), left - 1),
-            DataTable table =>
-                WriteItems(writer, table.Rows.Cast<DataRow>().Where(row => row.RowState != DataRowState.Deleted), left - 1),
-            DataRow row => WriteMembers(writer, ReadColumns(row.Table, index => row[index]), left - 1),
-            DataRowView row => WriteMembers(writer, ReadColumns(row.Row.Table, index => row[index]), left - 1),
+            IDictionary table => WriteMembers(writer, ReadTable(table), isHashtable: true),
+            DataSet set => WriteMembers(writer, set.Tables.Cast<DataTable>().Select(each => (each.TableName, (object?)each))),
+            DataTable table => WriteItems(writer, table.Rows.Cast<DataRow>().Where(row => row.RowState != DataRowState.Deleted)),
+            DataRow row => WriteMembers(writer, ReadColumns(row.Table, index => row[index])),
+            DataRowView row => WriteMembers(writer, ReadColumns(row.Row.Table, index => row[index])),
             IDataRecord row and not IEnumerable =>
-                WriteMembers(
-                    writer, Enumerable.Range(0, row.FieldCount).Select(i => (row.GetName(i), (object?)row[i])), left - 1),
-            IEnumerable many => WriteItems(writer, many, left - 1),
-            _ => WriteMembers(writer, ReadProperties(PSObject.AsPSObject(value)), left - 1),
+                WriteMembers(writer, Enumerable.Range(0, row.FieldCount).Select(i => (row.GetName(i), (object?)row[i]))),
+            IEnumerable many => WriteItems(writer, many),
+            IDisposable => throw Reject($"is a {plain.GetType().Name}, which is a live resource"),
+            _ => WriteMembers(writer, ReadProperties(PSObject.AsPSObject(value))),
         };
         _around.Pop();
         return types;
     }
 
-    private string? WriteItems(Utf8JsonWriter writer, IEnumerable items, int depth)
+    private string? WriteItems(Utf8JsonWriter writer, IEnumerable items)
     {
         writer.WriteStartArray();
         List<string?>? types = DescribesTypes ? [] : null;
         int i = 0;
         foreach (object? each in items)
         {
-            string? inner = WriteInner(writer, string.Create(CultureInfo.InvariantCulture, $"[{i++}]"), each, depth);
+            string? inner = WriteInner(writer, string.Create(CultureInfo.InvariantCulture, $"[{i++}]"), each);
             types?.Add(inner);
             if (IsTooLarge(writer))
             {
@@ -110,15 +121,15 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
         return types is null ? null : PayloadTypes.OfItems(types);
     }
 
-    private string? WriteMembers(
-        Utf8JsonWriter writer, IEnumerable<(string Name, object? Value)> members, int depth, bool isHashtable = false)
+    private string? WriteMembers(Utf8JsonWriter writer, IEnumerable<(string Name, object? Value)> members, bool isHashtable = false)
     {
         List<(string, string?)>? types = DescribesTypes ? [] : null;
+        var names = new HashSet<string>(StringComparer.Ordinal);
         writer.WriteStartObject();
         foreach ((string name, object? value) in members)
         {
-            writer.WritePropertyName(WholeText.Require(name, "name"));
-            string? inner = WriteInner(writer, $".{name}", value, depth);
+            writer.WritePropertyName(names.Add(name) ? WholeText.Require(name, "name") : throw Reject($"has the name \"{name}\" twice"));
+            string? inner = WriteInner(writer, $".{name}", value);
             types?.Add((name, inner));
             if (IsTooLarge(writer))
             {
@@ -130,17 +141,22 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
         return types is null ? null : PayloadTypes.OfProperties(types, isHashtable);
     }
 
-    private string? WriteInner(Utf8JsonWriter writer, string place, object? value, int depth)
+    private string? WriteInner(Utf8JsonWriter writer, string place, object? value)
     {
         _path.Push(place);
-        string? types = Write(writer, value, depth);
+        string? types = Write(writer, value);
         _path.Pop();
         return types;
     }
 
-    /// <summary>It is refused for its size; to go on would only take time, with some objects without end.</summary>
-    private static bool IsTooLarge(Utf8JsonWriter writer) =>
-        writer.BytesCommitted + writer.BytesPending > MessageBatchLimits.PayloadBytesMax;
+    private bool IsInFile => _around.TryPeek(out object? parent) && parent is FileSystemInfo;
+
+    private bool IsTooLarge(Utf8JsonWriter writer) => writer.BytesCommitted + writer.BytesPending > BytesMax;
+
+    private CommandException Reject(string problem) => CommandException.InvalidArgument(
+        $"the object cannot be sent whole: $_{string.Concat(_path.Reverse().Take(ShownStepsMax))}{(_path.Count > ShownStepsMax ? "…" : "")} "
+        + $"{problem}; choose its properties with Select-Object, or convert it to a string",
+        "Send only the data that the receiver needs.");
 
     private static IEnumerable<(string Name, object? Value)> ReadTable(IDictionary table)
     {
@@ -153,19 +169,24 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
     private static IEnumerable<(string Name, object? Value)> ReadColumns(DataTable table, Func<int, object?> read) =>
         table.Columns.Cast<DataColumn>().Select(column => (column.ColumnName, read(column.Ordinal)));
 
-    private static IEnumerable<(string Name, object? Value)> ReadProperties(PSObject value) =>
-        value.Properties.Where(property => property.IsGettable).Select(property => (property.Name, Read(property)));
+    private (string Name, object? Value)[] ReadProperties(PSObject value)
+    {
+        (string, object?)[] members = [.. value.Properties.Where(each => each.IsGettable).Select(each => (each.Name, Read(each)))];
+        return members.Length > 0 || value.BaseObject is PSCustomObject
+            ? members
+            : throw Reject($"is a {value.BaseObject.GetType().Name}, which has no properties");
+    }
 
-    private static object? Read(PSPropertyInfo property)
+    private object? Read(PSPropertyInfo property)
     {
         try
         {
             return property.Value;
         }
-        catch (GetValueException)
+        catch (GetValueException error)
         {
-            // Some objects have properties that only work in some states, such as the start time of a process that ended.
-            return null;
+            // Some properties of a file, such as its version, exist only if it can be opened.
+            return IsInFile ? null : throw Reject($"cannot return its property {property.Name} ({error.GetBaseException().Message})");
         }
     }
 
@@ -176,8 +197,8 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
             case null or DBNull:
                 writer.WriteNullValue();
                 break;
-            case string or char or Guid or Uri or Version or Enum or Type or ScriptBlock:
-                writer.WriteStringValue(WholeText.Require(value.ToString()!, "text"));
+            case string text:
+                writer.WriteStringValue(WholeText.Require(text, "text"));
                 break;
             case bool flag:
                 writer.WriteBooleanValue(flag);
@@ -185,11 +206,15 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
             case SwitchParameter flag:
                 writer.WriteBooleanValue(flag.IsPresent);
                 break;
-            case double number:
-                WriteFinite(writer, number);
+            case double number when double.IsFinite(number):
+                writer.WriteNumberValue(number);
                 break;
-            case float number:
-                WriteFinite(writer, number);
+            case float number when float.IsFinite(number):
+                writer.WriteNumberValue(number);
+                break;
+            case double or float:
+                // JSON has only finite numbers.
+                writer.WriteStringValue(Convert.ToString(value, CultureInfo.InvariantCulture));
                 break;
             case decimal number:
                 writer.WriteNumberValue(number);
@@ -223,18 +248,5 @@ internal sealed class ObjectWriter(int dataDepth, int objectDepth)
         }
 
         return true;
-    }
-
-    /// <summary>JSON has no numbers beyond the finite ones.</summary>
-    private static void WriteFinite(Utf8JsonWriter writer, double number)
-    {
-        if (double.IsFinite(number))
-        {
-            writer.WriteNumberValue(number);
-        }
-        else
-        {
-            writer.WriteStringValue(number.ToString(CultureInfo.InvariantCulture));
-        }
     }
 }

@@ -43,7 +43,9 @@ internal static class HeaderArgument
         null => [],
         IDictionary table => ReadTable(table),
         IEnumerable list and not string => [.. list.Cast<object?>().Select(each => ReadOne(each, value))],
-        _ => throw Wrong(value),
+
+        // A script block returns a list of one header as that header.
+        _ => [ReadOne(value, value)],
     };
 
     public static MessageHeader[] ReadTable(IDictionary table)

@@ -1,24 +1,16 @@
-using System.Management.Automation;
+using System.Text;
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 
 namespace Wiber.PowerShell.Messages;
 
-/// <summary>Which payloads a handler receives as objects: none, all JSON, or those whose sender declared JSON.</summary>
-internal enum PayloadMode : byte
-{
-    Text,
-    Json,
-    AsSent,
-}
-
 /// <summary>Converts payloads to the values that scripts receive.</summary>
 internal static class PayloadReader
 {
-    /// <summary>Returns text and JSON as a string, anything else as bytes, and null for a null payload.</summary>
+    /// <summary>Returns declared JSON as objects, text as a string or its declared type, other data as bytes, or null.</summary>
     /// <param name="message">The message.</param>
-    /// <param name="asJson">Whether to parse the payload. Text that is not JSON stays text.</param>
+    /// <param name="asJson">Whether text is JSON, although its sender did not declare that.</param>
     public static object? Read(Message message, bool asJson)
     {
         if (message.IsPayloadNull)
@@ -26,54 +18,25 @@ internal static class PayloadReader
             return null;
         }
 
-        if (message.Encoding == "base64")
+        bool isBinary = message.Encoding == "base64";
+        if (PayloadForm.IsJson(message.DeclaredType) || (asJson && !isBinary))
         {
-            return message.GetBytes();
+            return ReadJson(isBinary ? Encoding.UTF8.GetString(message.GetBytes()) : message.GetText(), ReadTypes(message));
         }
 
-        // As a string, false would be true in a condition.
-        if (PayloadForm.IsJson(message.ContentType) && message.Payload.ValueKind is JsonValueKind.True or JsonValueKind.False)
-        {
-            return message.Payload.GetBoolean();
-        }
-
-        return asJson && TryReadJson(message) is { } value ? value : message.GetText();
+        return isBinary ? message.GetBytes() : ObjectReader.ReadString(message.GetText(), ReadTypes(message));
     }
 
-    public static object? Read(Message message, PayloadMode mode) =>
-        mode == PayloadMode.AsSent ? Restore(message) : Read(message, asJson: mode == PayloadMode.Json);
-
-    /// <summary>Returns the value that was sent: JSON only if its sender declared it, and with the declared types.</summary>
-    public static object? Restore(Message message)
-    {
-        object? payload = Read(message, asJson: PayloadForm.IsJson(message.DeclaredType));
-        return payload switch
-        {
-            _ when message.ContentType is not null => payload,
-            string text => ObjectReader.ReadString(text, ReadTypes(message)),
-
-            // Kafka's header declared it, and a handler may still pipe it to ConvertFrom-Json.
-            PSObject { BaseObject: PSCustomObject } => SentText.Attach(payload, message.GetText()),
-            _ => payload,
-        };
-    }
-
-    private static object? TryReadJson(Message message)
+    private static object? ReadJson(string text, JsonElement types)
     {
         try
         {
-            if (PayloadForm.IsJson(message.ContentType))
-            {
-                return ObjectReader.Read(message.Payload, ReadTypes(message));
-            }
-
-            using JsonDocument document = JsonDocument.Parse(message.GetText());
-            return ObjectReader.Read(document.RootElement, ReadTypes(message));
+            using JsonDocument document = JsonDocument.Parse(text);
+            return JsonText.AttachSource(ObjectReader.Read(document.RootElement, types), text);
         }
-        catch (Exception error) when (error is JsonException or InvalidOperationException)
+        catch (JsonException error)
         {
-            // A message that cannot be parsed must not block the later ones.
-            return null;
+            return new InvalidJson(text, error.Message);
         }
     }
 

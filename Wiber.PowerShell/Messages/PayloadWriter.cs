@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Globalization;
 using System.Management.Automation;
 using System.Numerics;
@@ -11,32 +10,21 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Messages;
 
-/// <summary>
-/// Gives objects the form in which they are sent: text as text, bytes as bytes, and as JSON what is data, or has no text that says
-/// more than its type.
-/// </summary>
-/// <param name="asJson">Whether everything is to be JSON.</param>
-/// <param name="depth">How deep objects are written as JSON; null for what suits them.</param>
-/// <param name="warnOnce">Is told what of an object is not sent: the kind, and the words for the first of this kind.</param>
-internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, string> warnOnce)
+/// <summary>Converts a value to a payload: text, bytes or JSON, depending on its type.</summary>
+/// <param name="asJson">Whether every value is JSON.</param>
+/// <param name="depthMax">How many levels an object may have.</param>
+internal sealed class PayloadWriter(bool asJson, int depthMax = ObjectWriter.DepthMax)
 {
     private const string JsonType = "application/json";
     private const string XmlType = "text/xml";
 
-    /// <summary>An object that is not data comes with its own properties and those of what these hold; who asks for JSON gets more.</summary>
-    private const int ObjectDepthDefault = 2;
-    private const int ObjectDepthAsJson = 4;
-
     /// <summary>What to do about text that is not valid Unicode.</summary>
     public const string CutAdvice = "Do not split a string in the middle of a surrogate pair.";
-
-    /// <summary>A warning shows no more of a text.</summary>
-    private const int ShownMax = 60;
 
     /// <summary>Media type of bytes of which nothing else is known.</summary>
     public const string BytesType = "application/octet-stream";
 
-    /// <summary>Whether numbers and objects that have a string form are JSON too, so that a declared queue's handler gets them back.</summary>
+    /// <summary>Whether numbers and files are JSON too, and types are described, so that a handler receives the same values.</summary>
     public bool IsJob { get; init; }
 
     /// <summary>
@@ -48,7 +36,7 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
     /// <summary>
     /// Returns a payload, its media type or null for text, and for a job its <see cref="PayloadTypes"/> or null.
     /// </summary>
-    /// <exception cref="CommandException">It is nothing, no valid Unicode, or too large for a message.</exception>
+    /// <exception cref="CommandException">It is null, invalid Unicode, too large, or cannot be written whole.</exception>
     public (byte[] Payload, string? ContentType, string? Types) Write(object? value)
     {
         object plain = (value is PSObject wrapped && wrapped.BaseObject is not PSCustomObject ? wrapped.BaseObject : value)
@@ -96,67 +84,31 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
 
     private (byte[] Payload, string? ContentType, string? Types) WriteJson(object? value)
     {
-        // A file's folder, drive and provider are best described by their names.
-        bool isFile = IsJob && Argument.Base(value) is FileSystemInfo;
-        var writer = new ObjectWriter(
-            depth ?? ObjectWriter.DepthMax, depth ?? (isFile ? 1 : asJson ? ObjectDepthAsJson : ObjectDepthDefault))
-        {
-            DescribesTypes = IsJob,
-        };
+        var writer = new ObjectWriter(depthMax) { DescribesTypes = IsJob, BytesMax = MessageBatchLimits.PayloadBytesMax };
         (byte[] json, string? types) = writer.Write(value);
-        if (writer.FirstCut is { } place && !isFile)
-        {
-            warnOnce(
-                nameof(writer.FirstCut),
-                $"The object exceeds the serialization depth: {place} and other values at that depth are sent as strings. "
-                + $"{(IsJob ? "Use" : "Increase -Depth, or use")} Select-Object to choose the properties to send.");
-        }
-
-        if (types is not null && !PayloadTypes.Fits(types))
-        {
-            warnOnce(nameof(PayloadTypes), $"{PayloadTypes.TooLarge}. Split it into several jobs.");
-            types = null;
-        }
-
-        return (json, JsonType, types);
+        return types is null || PayloadTypes.Fits(types) ? (json, JsonType, types) : throw CommandException.InvalidArgument(
+            "the payload has too many dates or hashtables to describe their types; split it into several jobs",
+            "Or convert them to strings and custom objects.");
     }
 
-    /// <summary>The text of what is a text, or has one of its own; null for what is data, or could only name its type.</summary>
+    /// <summary>Returns the text of a value that is sent as text, or null for one that is sent as JSON.</summary>
     private string? FindText(object value, object plain)
     {
         switch (plain)
         {
-            case string text:
-                return text;
             case DateTime or DateTimeOffset or DateOnly or TimeOnly:
                 return ((IFormattable)plain).ToString("o", CultureInfo.InvariantCulture);
-            case PSObject or IEnumerable or bool or SwitchParameter:
-            case var _ when OpaqueValues.IsTable(plain):
-                return null;
-            case IFormattable number:
+            case TimeSpan:
+                return plain.ToString();
+            case FileSystemInfo file when !IsJob:
+                return file.FullName;
+            case IFormattable number when IsNumber(plain):
                 string invariant = number.ToString(null, CultureInfo.InvariantCulture);
                 string typed = FindTyped(value, plain) ?? invariant;
-                return IsJob && IsNumber(plain) && typed == invariant ? null : typed;
-            case var _ when IsJob:
-                return null;
+                return IsJob && typed == invariant ? null : typed;
+            default:
+                return OpaqueValues.FindText(plain);
         }
-
-        Type type = plain.GetType();
-        string own = LanguagePrimitives.ConvertTo<string>(value);
-        if (own.StartsWith(type.FullName!, StringComparison.Ordinal) || own == type.ToString())
-        {
-            return null;
-        }
-
-        if (!IsAllInText(type))
-        {
-            string shown = TerminalText.Escape(own.Length > ShownMax ? $"{own[..ShownMax]}…" : own);
-            warnOnce(
-                nameof(own),
-                $"An object of type {type.Name} is sent as the string \"{shown}\". Use -AsJson to send its properties.");
-        }
-
-        return own;
     }
 
     private static bool IsNumber(object plain) => plain.GetType().IsPrimitive || plain is decimal or BigInteger;
@@ -167,12 +119,4 @@ internal sealed class PayloadWriter(bool asJson, int? depth, Action<string, stri
             && value.ToString() is { Length: > 0 } typed && typed != plain.ToString()
                 ? typed
                 : null;
-
-    /// <summary>True where the text stands for the whole, as a path does for a file, or is what one wants of it, as of an error.</summary>
-    private static bool IsAllInText(Type type) =>
-        type.GetConstructor([typeof(string)]) is not null
-        || type.GetMethod("Parse", [typeof(string)]) is not null
-        || type.IsAssignableTo(typeof(Exception))
-        || type.Assembly == typeof(PSObject).Assembly
-        || type.IsPrimitive;
 }

@@ -269,7 +269,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         Write(
             token => preview.ReadAsync((FetchStart?)From ?? FetchStart.Earliest, token),
             message => new WiberGroupMessage(
-                message, PayloadReader.Read(message, AsJson), connection.ConfigOrAddresses, group, Member ?? "", commit)
+                message, AsJson, connection.ConfigOrAddresses, group, Member ?? "", commit)
             {
                 IsPreview = true,
             });
@@ -340,7 +340,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
                     worker.ReceiveAsync, IdleTimeout, Wait || Timeout is not null ? null : IsEndAsync, token),
                 message => new WiberGroupMessage(
                     message,
-                    PayloadReader.Read(message, AsJson),
+                    AsJson,
                     connection.ConfigOrAddresses,
                     worker.Group,
                     worker.Member,
@@ -383,7 +383,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
                     token),
                 message => new WiberGroupMessage(
                     message,
-                    PayloadReader.Read(message, AsJson),
+                    AsJson,
                     connection.ConfigOrAddresses,
                     consumer.Group,
                     consumer.Member,

@@ -24,8 +24,8 @@ namespace Wiber.PowerShell.Messages;
 /// Registers a handler that replies to requests in the topic prices, and sends it a request.
 /// </example>
 /// <example>
-/// <code>Invoke-WiberRequest reports @{ Year = 2026 } -AsJson -Timeout 1s -ErrorAction SilentlyContinue</code>
-/// Sends a JSON request, waits up to one second, and returns the reply as an object.
+/// <code>Invoke-WiberRequest reports @{ Year = 2026 } -Timeout 1s -ErrorAction SilentlyContinue</code>
+/// Sends a JSON request, waits up to one second, and returns the reply.
 /// </example>
 [Cmdlet(VerbsLifecycle.Invoke, "WiberRequest", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
 [OutputType(typeof(WiberMessage))]
@@ -46,7 +46,7 @@ public sealed class InvokeWiberRequestCommand : AnswerCommand
     [AllowEmptyCollection]
     public object? InputObject { get; set; }
 
-    /// <summary>Returns a JSON reply as an object, or as a hashtable if one of its names is not a valid property name.</summary>
+    /// <summary>Parses a text reply as JSON, even if its sender did not declare a JSON content type.</summary>
     [Parameter]
     public SwitchParameter AsJson { get; set; }
 
@@ -63,7 +63,7 @@ public sealed class InvokeWiberRequestCommand : AnswerCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public new object? Timeout { get; set; }
 
-    /// <summary>Specifies the key, as a string or a byte array. Requests with the same key keep their order.</summary>
+    /// <summary>Specifies the key, as a string, a byte array or a script block. Requests with the same key keep their order.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(KeyCompleter))]
     public object? Key { get; set; }
@@ -85,7 +85,7 @@ public sealed class InvokeWiberRequestCommand : AnswerCommand
 
         var options = new RequestOptions { Timeout = (TimeSpan?)Timeout ?? TimeSpan.FromSeconds(TimeoutSeconds) };
         Message answer = Await(token => connection.Client.RequestAsync(Topic, request, options, token));
-        WriteObject(new WiberMessage(answer, PayloadReader.Read(answer, AsJson), connection.ConfigOrAddresses));
+        WriteObject(new WiberMessage(answer, AsJson, connection.ConfigOrAddresses));
     });
 }
 
@@ -231,7 +231,8 @@ public abstract class AnswerCommand : ClusterCommand
             parts.Append((nameof(Headers), Headers)).Append((nameof(ContentType), ContentType))
                 .Where(part => part.Item2 is not null)
                 .ToDictionary(part => part.Item1, part => part.Item2));
-        return new MessageTemplate(new PayloadWriter(asJson, null, WarnOnce) { IsJob = IsJob }, WarnOnce).Make(input, given) is { } message
+        var template = new MessageTemplate(new PayloadWriter(asJson) { IsJob = IsJob });
+        return template.Make(input, MyInvocation.ExpectingInput ? given.For(input) : given) is { } message
             ? message with { Id = null }
             : null;
     }

@@ -17,19 +17,20 @@ namespace Wiber.PowerShell.Messages;
 /// By default, returns when all messages are on disk on a majority of nodes. Pipeline input is sent in order and in batches while the
 /// pipeline runs. A message that arrives alone is sent immediately.
 ///
-/// Strings are sent as text, byte arrays as binary data, and Booleans, hashtables and custom objects as JSON. Other objects are sent as
-/// their string representation if they have one, such as the path of a file, and otherwise as JSON. -AsJson sends everything as JSON.
+/// Strings, numbers, dates, XML, errors, and values such as a Guid are sent as text, a file as its path, and byte arrays as binary
+/// data. Booleans, hashtables, lists and all other objects are sent as JSON, and -AsJson sends everything as JSON.
+/// An object is sent whole, or rejected: use Select-Object for one that refers to itself or is a live resource, such as a process.
 /// [DBNull]::Value sends a null payload (a tombstone), which Kafka applications treat as a deletion of the key.
 ///
 /// If an object has a Payload property, its value is the payload, and the properties Key, Id, Sender, Recipient, ContentType, Headers,
 /// ClientTimestamp and Topic are applied to the message. This lets you send the rows of a CSV file, including messages that Export-Csv
-/// saved. A warning lists the properties that are not sent.
+/// saved. An object with further properties is rejected; send it with -Payload { $_ }.
 /// A received message is sent with the changes that the pipeline made to it. A changed or delayed copy gets a new ID. An unchanged
 /// copy keeps its ID, so copying it again stores nothing, and a warning counts the duplicates. A generated ID gets
 /// a suffix that makes it unique. The Config property selects the cluster only for objects from this module.
 ///
 /// To set a different key, ID, payload or other field for each message, pass a script block, in which $_ is the pipeline object.
-/// If it returns no value, the field is omitted, with a warning.
+/// If it returns no value, the message is rejected. So is a constant -Key, -Id, -Sender or -Recipient that names a property of the object.
 ///
 /// -Delay and -At schedule a message for later delivery. The message is acknowledged when it is stored in the topic wiber.delayed, where it
 /// waits. Use Get-WiberMessage to list the waiting messages, and Remove-WiberMessage to cancel one.
@@ -209,13 +210,10 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     [Parameter]
     public SwitchParameter AsJson { get; set; }
 
-    /// <summary>
-    /// Specifies how many levels of an object are serialized as JSON. Deeper values are converted to strings, with a warning. Default: all
-    /// levels of hashtables, lists and custom objects, and 2 levels of other objects (4 with -AsJson).
-    /// </summary>
+    /// <summary>Specifies how many levels an object may have. A deeper object is rejected. Default: 60.</summary>
     [Parameter]
     [ValidateRange(1, 64)]
-    public int Depth { get; set; } = 4;
+    public int Depth { get; set; } = ObjectWriter.DepthMax;
 
     /// <summary>Specifies the partition, as a number or a script block. Default: chosen by key, or round-robin without a key.</summary>
     [Parameter]
@@ -253,8 +251,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         _isPayloadGiven = bound.ContainsKey(nameof(InputObject)) && Argument.Base(InputObject) is not ScriptBlock;
         _given = MessageArguments.Of(MyInvocation, PartParameters.Where(name => !(name == nameof(InputObject) && _isPayloadGiven)));
         _lanes = new SendLanes(Runspace.DefaultRunspace?.InstanceId ?? Guid.Empty, Acks, StopToken);
-        _template = new MessageTemplate(
-            new PayloadWriter(AsJson, bound.ContainsKey(nameof(Depth)) ? Depth : null, WarnOnce), WarnOnce);
+        _template = new MessageTemplate(new PayloadWriter(AsJson, Depth)) { IsPiped = MyInvocation.ExpectingInput };
     }
 
     internal override void ProcessInput() => Guard(Subject, () =>
@@ -334,7 +331,12 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     /// <summary>Makes the message and finds its lane; neither if it is not to be sent.</summary>
     private (OutgoingMessage? Message, SendLane? Lane) Make()
     {
-        MessageArguments given = OrRefuse(() => _given.For(PipelineObject, WarnOnce));
+        if (MessageRow.Of(Subject) is { IsEmptyLine: true })
+        {
+            return default;
+        }
+
+        MessageArguments given = OrRefuse(() => _given.For(PipelineObject));
 
         // Any object may have a property Config; only those of this module mean a cluster by it.
         object? config = given.TryGet(nameof(Config), out object? one) ? one : IsOfWiber ? Config : null;

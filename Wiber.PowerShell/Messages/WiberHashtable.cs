@@ -6,23 +6,20 @@ using System.Management.Automation;
 namespace Wiber.PowerShell.Messages;
 
 /// <summary>
-/// A hashtable in a job's payload. Like a custom object, it keeps the order of its keys, and they are its only visible
-/// properties.
+/// A hashtable in a payload. Like a custom object, it keeps the order of its keys, and they are its only visible properties. Only
+/// the keys that differ from another key in nothing but case are case-sensitive.
 /// </summary>
 public sealed class WiberHashtable : Hashtable, IEnumerable
 {
     private readonly List<object> _order = [];
 
-    internal WiberHashtable(IEnumerable<(string Name, object? Value)> entries)
-        : base(KeyComparer.Instance)
+    /// <exception cref="InvalidOperationException">A name occurs twice.</exception>
+    internal WiberHashtable((string Name, object? Value)[] entries)
+        : base(new KeyComparer(entries.Select(each => each.Name)))
     {
         foreach ((string name, object? value) in entries)
         {
-            if (!ContainsKey(name))
-            {
-                _order.Add(name);
-            }
-
+            _order.Add(ContainsKey(name) ? throw new InvalidOperationException($"an object has the name \"{name}\" twice") : name);
             this[name] = value;
         }
     }
@@ -60,21 +57,12 @@ public sealed class WiberHashtable : Hashtable, IEnumerable
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    /// <summary>Returns the text of a custom object, such as <c>@{Name=ana}</c>.</summary>
-    public override string ToString() =>
-        $"@{{{string.Join("; ", Keys.Cast<object>().Select(key => $"{key}={Describe(this[key])}"))}}}";
-
-    /// <summary>A custom object omits its nested objects, so a cycle cannot recurse.</summary>
-    private static string Describe(object? value) => value switch
-    {
-        null or WiberHashtable or PSObject { BaseObject: PSCustomObject or WiberHashtable } => "",
-        Array => value.GetType().ToString(),
-        _ => PSObject.AsPSObject(value).ToString(null, System.Globalization.CultureInfo.InvariantCulture),
-    };
+    /// <summary>Returns the hashtable as JSON.</summary>
+    public override string ToString() => JsonText.Of(PSObject.AsPSObject(this));
 
     private OrderedDictionary Snapshot()
     {
-        var ordered = new OrderedDictionary(KeyComparer.Instance);
+        var ordered = new OrderedDictionary(EqualityComparer);
         foreach (object key in _order.Where(ContainsKey).Concat(base.Keys.Cast<object>()).Where(key => !ordered.Contains(key)))
         {
             ordered.Add(key, this[key]);
@@ -84,13 +72,18 @@ public sealed class WiberHashtable : Hashtable, IEnumerable
     }
 
     /// <summary>JSON stores every key as text, and the key 1 must still find its value.</summary>
-    private sealed class KeyComparer : IEqualityComparer
+    private sealed class KeyComparer(IEnumerable<string> names) : IEqualityComparer
     {
-        public static readonly KeyComparer Instance = new();
+        private readonly HashSet<string> _caseSensitive = new(
+            names.GroupBy(name => name, StringComparer.OrdinalIgnoreCase).Where(same => same.Count() > 1).Select(same => same.Key),
+            StringComparer.OrdinalIgnoreCase);
 
-        public new bool Equals(object? x, object? y) => StringComparer.OrdinalIgnoreCase.Equals(TextOf(x), TextOf(y));
+        public new bool Equals(object? x, object? y) => ComparerOf(x).Equals(TextOf(x), TextOf(y));
 
-        public int GetHashCode(object obj) => StringComparer.OrdinalIgnoreCase.GetHashCode(TextOf(obj));
+        public int GetHashCode(object obj) => ComparerOf(obj).GetHashCode(TextOf(obj));
+
+        private StringComparer ComparerOf(object? key) =>
+            _caseSensitive.Contains(TextOf(key)) ? StringComparer.Ordinal : StringComparer.OrdinalIgnoreCase;
 
         private static string TextOf(object? key) => key as string ?? LanguagePrimitives.ConvertTo<string>(key);
     }

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
@@ -13,14 +14,17 @@ public class WiberMessage
     private const int PreviewCharsMax = 200;
 
     private HeaderTable? _headers;
-    private object? _payload;
+    private StrongBox<object?>? _payload;
 
-    internal WiberMessage(Message message, object? payload, string config)
+    internal WiberMessage(Message message, bool asJson, string config)
     {
         Stored = message;
-        _payload = payload;
+        AsJson = asJson;
         Config = config;
     }
+
+    internal WiberMessage(Message message, object? payload, string config)
+        : this(message, asJson: false, config) => _payload = new(payload);
 
     /// <summary>The topic.</summary>
     public string Topic => Stored.Topic;
@@ -47,19 +51,25 @@ public class WiberMessage
     public string? Recipient => Stored.Recipient;
 
     /// <summary>
-    /// The payload: text as a string, JSON as it was written, or as objects if that was asked for, anything else as bytes; null
-    /// if it is null, and not just empty. JSON true and false are Booleans. Send-WiberMessage sends the current value.
+    /// The payload: declared JSON as objects, text as a string, and anything else as bytes; null if it is null, and not just empty.
+    /// An object's string form is its JSON. Send-WiberMessage sends the current value.
     /// </summary>
     public object? Payload
     {
         get
         {
-            MayBeEdited |= _payload is not string;
-            WasReadAsText |= _payload is string;
-            return _payload;
+            if (_payload is null)
+            {
+                // Parsed on first use. Parallel blocks must get the same object, or an edit could be lost.
+                Interlocked.CompareExchange(ref _payload, new(PayloadReader.Read(Stored, AsJson)), null);
+            }
+
+            object? payload = _payload.Value;
+            MayBeEdited |= payload is not string;
+            return payload;
         }
 
-        set => (_payload, MayBeEdited) = (value, true);
+        set => (_payload, MayBeEdited) = (new(value), true);
     }
 
     /// <summary>Media type of the payload; null means text.</summary>
@@ -99,11 +109,11 @@ public class WiberMessage
 
     internal Message Stored { get; }
 
+    /// <summary>Whether text is parsed as JSON.</summary>
+    internal bool AsJson { get; }
+
     /// <summary>Whether the payload was assigned, or a script has had the chance to edit it in place.</summary>
     internal bool MayBeEdited { get; private set; }
-
-    /// <summary>Whether a script has read the payload, and received a string.</summary>
-    internal bool WasReadAsText { get; private set; }
 
     /// <summary>The beginning of the payload on one line, without what would disturb a terminal.</summary>
     public string Preview
@@ -134,8 +144,8 @@ public sealed class WiberGroupMessage : WiberMessage
     private readonly Action? _commit;
 
     internal WiberGroupMessage(
-        Message message, object? payload, string config, string group, string member, Action? commit)
-        : base(message, payload, config)
+        Message message, bool asJson, string config, string group, string member, Action? commit)
+        : base(message, asJson, config)
     {
         Group = group;
         Member = member;
@@ -214,8 +224,8 @@ public sealed class WiberDelayedMessage : WiberMessage
 {
     private readonly PlannedDelivery _planned;
 
-    internal WiberDelayedMessage(PlannedDelivery planned, Message message, object? payload, string config)
-        : base(message, payload, config) => _planned = planned;
+    internal WiberDelayedMessage(PlannedDelivery planned, Message message, bool asJson, string config)
+        : base(message, asJson, config) => _planned = planned;
 
     /// <summary>When it is delivered.</summary>
     public DateTimeOffset DeliverAt => _planned.Time;

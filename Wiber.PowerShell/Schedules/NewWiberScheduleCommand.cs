@@ -194,7 +194,8 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
         OutgoingMessage payload = Piped!.IsArgument(nameof(Payload)) ? specified : piped;
         OutgoingMessage key = Key is not null || Piped.IsArgument(nameof(Key)) ? specified : piped;
         OutgoingMessage headers = Headers is not null || Piped.IsArgument(nameof(Headers)) ? specified : piped;
-        bool isTypeInferred = piped.ContentType is null or "application/json" or "application/octet-stream";
+        bool isTypeInferred = piped.ContentType is null or "application/json" or "application/octet-stream"
+            || (PayloadForm.IsJson(payload.ContentType) && !PayloadForm.IsJson(piped.ContentType));
         return (piped with
         {
             Payload = payload.Payload,

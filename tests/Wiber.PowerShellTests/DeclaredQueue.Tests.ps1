@@ -213,15 +213,6 @@ Describe 'A declared queue' {
         { Register-WiberHandler $queue -FilePath missing.ps1 -ErrorAction Stop } | Should -Throw '*not an existing*'
     }
 
-    It 'warns of an object that the form with a topic reads as text: <Block>' -ForEach @(
-        @{ Block = { $_.Payload.Name }; Expected = 1 }
-        @{ Block = { ($_.Payload | ConvertFrom-Json).Name }; Expected = 0 }
-    ) {
-        $null = Register-WiberHandler $queue $Block -Queue $queue
-        $null = @{ Name = 'ana' }, @{ Name = 'ben' } | Start-WiberJob $queue | Wait-WiberJob -Timeout 60 -WarningVariable warned 3>$null
-        @($warned -match '-AsJson').Count | Should -Be $Expected
-    }
-
     It 'warns of old messages and of a second registration, without stopping a script' {
         Send-WiberMessage mails -Body old
         $null = Register-WiberHandler mails { } -Queue mailer -WarningVariable created 3>$null

@@ -1,4 +1,4 @@
-# What people have in their pipelines becomes messages as they mean it: what is not sent is told.
+# What people have in their pipelines becomes messages as they mean it: whole, or not at all.
 
 BeforeAll {
     Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
@@ -64,27 +64,48 @@ Describe 'A script block' {
         $read.Payload | Should -Be '1;c1', '2;c2'
     }
 
-    It 'that returns no value for -<_> causes one warning' -ForEach @(
-        'Key', 'Id', 'Sender', 'Recipient', 'Headers', 'ContentType', 'ClientTimestamp', 'Delay', 'At', 'Partition'
+    It 'that returns no value for -<_> rejects the message' -ForEach @(
+        'Key', 'Id', 'Sender', 'Recipient', 'Headers', 'ContentType', 'ClientTimestamp', 'Delay', 'At', 'Partition', 'Payload'
     ) {
         $parameter = $_
-        foreach ($block in { $_.Misspelled }, { }, { '' }) {
+        $blocks = @({ $_.Misspelled }; if ($parameter -ne 'Headers') { { } }; if ($parameter -ne 'Payload') { { '' } })
+        foreach ($block in $blocks) {
             $arguments = @{ $parameter = $block }
-            $warnings = @(Get-Warning { $orders | Select-Object -First 2 | Send-WiberMessage valueless @arguments })
-            $warnings | Should -HaveCount 1
-            $warnings[0] | Should -BeLike "-$parameter {$block} returned no value*"
+            { $orders[0] | Send-WiberMessage valueless @arguments -ErrorAction Stop } | Should -Throw "*{$block} returned no value*"
         }
+        Get-WiberTopic valueless* | Should -BeNullOrEmpty
     }
 
-    It 'that returns 0 or $false causes no warning' {
-        Get-Warning { 1 | Send-WiberMessage valueless -Key { $false } -Partition { 0 } } | Should -BeNullOrEmpty
+    It 'may return 0, $false, or a list of any number of headers' {
+        Send-WiberMessage listed none
+        Send-WiberMessage listed one -Headers @{ a = 'b' }
+        Get-WiberMessage listed | Send-WiberMessage falsy -Key { $false } -Partition { 0 } -Headers { $_.HeaderList } -ErrorAction Stop
+        Get-WiberMessage falsy | ForEach-Object { "$($_.Key) $($_.Headers.a)" } | Should -Be 'False ', 'False b'
     }
 
-    It 'that gives nothing leaves the part out' {
-        1..2 | Send-WiberMessage keyless -Key { if ($_ -eq 1) { 'k' } else { $null } } -WarningAction Ignore
-        $read = Receive-WiberMessage keyless
-        $read[0].Key | Should -Be 'k'
-        $read[1].Key | Should -BeNullOrEmpty
+    It 'that returns no value for one object rejects only that one' {
+        1..2 | Send-WiberMessage keyless -Key { if ($_ -eq 2) { 'k' } } -ErrorAction SilentlyContinue -ErrorVariable rejected
+        $rejected.TargetObject | Should -Be 1
+        (Receive-WiberMessage keyless).Payload | Should -Be 2
+    }
+
+    It 'is required for a field that names a property: <_>' -ForEach @(
+        { $orders | Send-WiberMessage constant -Key Customer }
+        { @{ Customer = 'ana' } | Send-WiberMessage constant -Id customer }
+        { $orders | Send-WiberMessage constant -Sender Region }
+        { $orders | Send-WiberMessage constant -Recipient Customer }
+        { $orders | Invoke-WiberRequest constant -Key Customer }
+        { $null = New-WiberQueue constant; $orders | Start-WiberJob constant -Key Customer }
+    ) {
+        $_ | Should -Throw '*names a property*{ $_.*'
+        Get-WiberTopic constant* | Get-WiberMessage | Should -BeNullOrEmpty
+    }
+
+    It 'returns a constant that is also the name of a property' {
+        $orders[0] | Send-WiberMessage quoted -Key { 'Customer' }
+        Send-WiberMessage quoted $orders[0] -Key Customer
+        'text' | Send-WiberMessage quoted -Key Length
+        (Get-WiberMessage quoted).Key | Should -Be Customer, Customer, Length
     }
 
     It 'may read the file whose bytes are sent' {
@@ -130,7 +151,7 @@ Describe 'A script block' {
         @{ Total = 1 } | Send-WiberMessage origin -Key k -Id o1 -Headers @{ a = 'b' }
         Receive-WiberMessage origin | Send-WiberMessage changed -Payload { $_.Payload -replace 'Total', 'Sum' }
         $read = Receive-WiberMessage changed
-        $read.Payload | Should -Be '{"Sum":1}'
+        "$($read.Payload)" | Should -Be '{"Sum":1}'
         $read.ContentType | Should -Be 'application/json'
         $read.Key, $read.Headers.a | Should -Be 'k', 'b'
     }
@@ -189,32 +210,49 @@ Describe 'An object' {
         (Receive-WiberMessage deep -AsJson).Payload.a.b[0].c.d.e.f | Should -Be 1
     }
 
-    It 'is cut where -Depth says so, and that is told once' {
-        $told = Get-Warning { 1..3 | ForEach-Object { @{ a = @{ b = @{ c = 1 } } } } | Send-WiberMessage cut -Depth 2 }
-        $told | Should -HaveCount 1
-        $told | Should -Match 'a\.b .*-Depth'
+    It 'is rejected if it cannot be sent whole: <Expected>' -ForEach @(
+        @{ Expected = '$_.Child.Parent refers to'; Object = { $p = [pscustomobject]@{ Child = @{} }; $p.Child.Parent = $p; $p } }
+        @{ Expected = 'limit of 60 levels'; Object = { $deep = 1; 1..61 | ForEach-Object { $deep = @{ a = $deep } }; $deep } }
+        @{ Expected = 'is a Process'; Object = { Get-Process -Id $PID } }
+        @{ Expected = 'the name "1" twice'; Object = { @{ 1 = 'number' } + @{ '1' = 'text' } } }
+        @{ Expected = 'has no properties'; Object = { @{ a = [object]::new() } } }
+    ) {
+        $null = New-WiberQueue partial
+        foreach ($command in 'Send-WiberMessage', 'Start-WiberJob', 'Invoke-WiberRequest') {
+            { & $command partial (& $Object) -ErrorAction Stop } | Should -Throw "*$Expected*Select-Object*"
+        }
+        Get-WiberMessage partial | Should -BeNullOrEmpty
     }
 
-    It 'that holds itself is no message without end' {
-        $parent = [pscustomobject]@{ Name = 'p'; Child = [pscustomobject]@{ Name = 'c'; Parent = $null } }
-        $parent.Child.Parent = $parent
-        Get-Warning { $parent | Send-WiberMessage family } | Should -Match 'Child\.Parent'
-        (Receive-WiberMessage family -AsJson).Payload.Child.Name | Should -Be 'c'
+    It 'is rejected if it has more levels than -Depth allows' {
+        { @{ a = @{ b = @{ c = 1 } } } | Send-WiberMessage cut -Depth 2 -ErrorAction Stop } | Should -Throw '*$_.a.b exceeds*'
     }
 
-    # On Wine, PowerShell hangs when it reads the CommandLine property of a process.
-    It 'such as a process arrives with its properties, and what is left out is told' -Tag NotOnWine {
-        $told = Get-Warning { Get-Process -Id $PID | Send-WiberMessage processes }
-        $told | Should -HaveCount 1
-        $told | Should -Match 'Select-Object'
-        (Receive-WiberMessage processes -AsJson).Payload.Id | Should -Be $PID
-        Get-Process -Id $PID | Select-Object Id, ProcessName | Send-WiberMessage chosen
-        (Receive-WiberMessage chosen -AsJson).Payload.Id | Should -Be $PID
+    It 'of a class arrives with all its levels, even if it has a ToString method' {
+        $order = Invoke-Expression @'
+class Place { [string] $City = 'Bern' }
+class Client { [Place] $Place = [Place]::new() }
+class Order { [float] $Total = 0.1; [Client[]] $Clients = [Client]::new(); [string] ToString() { return 'an order' } }
+[Order]::new()
+'@
+        $order | Send-WiberMessage classes
+        (Receive-WiberMessage classes).GetText() | Should -Be '{"Total":0.1,"Clients":[{"Place":{"City":"Bern"}}]}'
     }
 
-    It 'of a class of the user arrives with its properties' {
-        Invoke-Expression 'class Order { [int] $Total = 12; [string[]] $Lines = @("a", "b") }; [Order]::new()' | Send-WiberMessage classes
-        (Receive-WiberMessage classes).Payload | Should -Be '{"Total":12,"Lines":["a","b"]}'
+    It 'is rejected if its content type is not JSON: <_>' -ForEach @(
+        { Send-WiberMessage mistyped @(1, 2) -ContentType application/xml -ErrorAction Stop }
+        { 1 | Send-WiberMessage mistyped -Payload { @{ a = $_ } } -ContentType text/csv -ErrorAction Stop }
+        { [pscustomobject]@{ Payload = @{ a = 1 }; ContentType = 'text/xml' } | Send-WiberMessage mistyped -ErrorAction Stop }
+        { New-WiberSchedule mistyped '@daily' mistyped @{ a = 1 } -ContentType text/xml -ErrorAction Stop }
+    ) {
+        $_ | Should -Throw '*would be sent as JSON, but its content type is*'
+        Get-WiberTopic mistyped* | Should -BeNullOrEmpty
+    }
+
+    It 'that is text is rejected as JSON, even as a copy' {
+        Send-WiberMessage prose 'not JSON'
+        { Send-WiberMessage relabeled 'not JSON' -ContentType application/json -ErrorAction Stop } | Should -Throw '*JSON*'
+        { Get-WiberMessage prose | Send-WiberMessage relabeled -ContentType application/json -ErrorAction Stop } | Should -Throw '*JSON*'
     }
 
     It 'with a text of its own is sent as that: <Name>' -ForEach @(
@@ -227,13 +265,21 @@ Describe 'An object' {
         (Get-WiberMessage texts -Last 1).Payload | Should -Be (& $Text)
     }
 
-    It 'with a payload and more tells what is not sent, and how it is' {
-        $row = [pscustomobject]@{ Payload = 'x'; Key = 'k'; Customer = 'ana'; Total = 3 }
-        $told = Get-Warning { $row, $row | Send-WiberMessage rest }
-        $told | Should -HaveCount 1
-        $told | Should -Match 'Customer, Total.*-Payload'
-        Get-Warning { $row | Send-WiberMessage rest -Payload { $_ } } | Should -BeNullOrEmpty
-        (Get-WiberMessage rest -Last 1 -AsJson).Payload.Total | Should -Be 3
+    It 'with a Payload column is rejected if it would lose <Lost>' -ForEach @(
+        @{ Lost = 'Customer, Total'; Row = [ordered]@{ Payload = 'x'; Key = 'k'; Customer = 'ana'; Total = 3 } }
+        @{ Lost = 'Offset'; Row = [ordered]@{ Offset = 16; Payload = 'x' } }
+        @{ Lost = 'Key1, Key2'; Row = [ordered]@{ Payload = 'x'; Key1 = 'a'; Key2 = 'b' } }
+        @{ Lost = 'Key '; Row = [ordered]@{ Payload = 'x'; 'Key ' = 'a'; Key = 'b' } }
+    ) {
+        { [pscustomobject] $Row | Send-WiberMessage rest -ErrorAction Stop } | Should -Throw "*so $Lost would not be sent*-Payload { `$_ }*"
+        [pscustomobject] $Row | Send-WiberMessage rest -Payload { $_ }
+        (Get-WiberMessage rest -Last 1).GetText() | Should -Be ($Row | ConvertTo-Json -Compress)
+    }
+
+    It 'without a Payload column has no column for a field' {
+        [pscustomobject]@{ Payload2 = 'x'; Headers = 'Accept: */*' } | Send-WiberMessage unsplit -ErrorAction Stop
+        (Get-WiberMessage unsplit).GetText() | Should -Be '{"Payload2":"x","Headers":"Accept: */*"}'
+        { [pscustomobject]@{ Payload = 'x'; Headers = 'Accept: */*' } | Send-WiberMessage unsplit -ErrorAction Stop } | Should -Throw '*Headers column*'
     }
 }
 
@@ -263,7 +309,7 @@ Describe 'A message that was received' {
         $back[0].Payload.a.b.c | Should -Be 1
         Get-Warning { $back | Send-WiberMessage $topic } | Should -BeNullOrEmpty
         $read = Receive-WiberMessage $topic
-        $read[0].Payload | Should -Be '{"a":{"b":{"c":1}}}'
+        $read[0].GetText() | Should -Be '{"a":{"b":{"c":1}}}'
         $read[0].Key, $read[0].Sender, $read[0].Headers.h | Should -Be 'k', 'ana', 'v'
         $read[0].ClientTimestamp | Should -Be ([datetimeoffset] '2026-01-31T12:00:00.123456Z')
         $read[1].Payload | Should -Be 0, 255
@@ -394,7 +440,7 @@ Describe 'A changed message' {
         $copies = $message, ($message | Select-Object *), ($message | ConvertTo-Csv | ConvertFrom-Csv)
         $copies[2].Payload = '"edited"'
         Get-Warning { $copies | Send-WiberMessage verbatim } | Should -BeLike '3 messages acknowledged (1 stored, 2 skipped as duplicates)*'
-        (Get-WiberMessage verbatim).Payload | Should -BeExactly $message.GetText()
+        (Get-WiberMessage verbatim).GetText() | Should -BeExactly $message.GetText()
         Get-Warning { $message | Send-WiberMessage verbatim -Payload { 1 } -Id { $_.Id } } | Should -BeLike '*"p1" belongs to * another payload*'
         Get-WiberMessage verbatim | Should -HaveCount 1
     }
@@ -404,7 +450,7 @@ Describe 'A value' {
     It 'that is a Boolean comes back as one, also through a CSV file' {
         $false, $true, 'False' | Send-WiberMessage flags
         Get-WiberMessage flags | ConvertTo-Csv | ConvertFrom-Csv | Send-WiberMessage flags-copy
-        foreach ($read in (Get-WiberMessage flags), (Get-WiberMessage flags -AsJson), (Get-WiberMessage flags-copy)) {
+        foreach ($read in (Get-WiberMessage flags), (Get-WiberMessage flags-copy)) {
             ConvertTo-Json $read.Payload -Compress | Should -BeExactly '[false,true,"False"]'
         }
     }
@@ -427,7 +473,7 @@ Describe 'A table of a file' {
 
     It 'is understood with names as people write them, and without its empty lines' {
         Set-Content $file $rows
-        Get-Warning { Import-Csv $file | Send-WiberMessage spelled } | Should -Match 'Empty table rows'
+        Import-Csv $file | Send-WiberMessage spelled -Id { $_.Key } -ErrorAction Stop
         $read = Receive-WiberMessage spelled
         $read.Payload | Should -Be 'Grüße', 'again'
         $read[0].ContentType | Should -Be 'text/csv'
@@ -440,11 +486,12 @@ Describe 'A table of a file' {
         (Receive-WiberMessage "from-$Encoding")[0].Payload | Should -Be 'Grüße'
     }
 
-    It 'in a code page is told, with the way to read it' {
+    It 'in a code page is rejected, with the way to read it' {
         Set-Content $file 'Grüße' -Encoding ([Text.Encoding]::Latin1)
-        Get-Warning { Get-Content $file | Send-WiberMessage pages } | Should -Match '-Encoding ansi'
+        { Get-Content $file | Send-WiberMessage pages -ErrorAction Stop } | Should -Throw '*-Encoding ansi*'
         Get-Warning { Get-Content $file -Encoding ([Text.Encoding]::Latin1) | Send-WiberMessage pages } | Should -BeNullOrEmpty
-        (Get-WiberMessage pages -Last 1).Payload | Should -Be 'Grüße'
+        Get-Content $file | Send-WiberMessage pages -Payload { $_ }
+        (Get-WiberMessage pages).Payload | Should -Be 'Grüße', "Gr`u{FFFD}`u{FFFD}e"
     }
 
     It 'with another sign between its columns is not sent as if it had one' {
@@ -453,6 +500,10 @@ Describe 'A table of a file' {
         Get-WiberTopic columns* | Should -BeNullOrEmpty
         Import-Csv $file -Delimiter ';' | Send-WiberMessage columns -WarningAction Ignore
         (Receive-WiberMessage columns)[0].Payload | Should -Be 'Grüße'
+    }
+
+    It 'with a title above its header is rejected' {
+        { 'Orders of May', 'Name,Total', 'ana,3' | ConvertFrom-Csv | Send-WiberMessage titled } | Should -Throw '*not split into columns*-Skip 1*'
     }
 
     It 'that Export-Csv made of messages is sent again' {
@@ -520,10 +571,10 @@ Describe 'Data that an object hides' {
         $null = $table.Columns.Add('n', [int]), $table.Rows.Add(1), $table.Rows.Add(2)
         $rows = '[{"n":1},{"n":2}]'
         Send-WiberMessage hidden $table
-        Send-WiberMessage hidden @{ a = $set } -Depth 1
+        Send-WiberMessage hidden @{ a = $set }
         Send-WiberMessage hidden @{ a = $table.DefaultView, $table.CreateDataReader() }
         Send-WiberMessage hidden @{ a = [xml] '<b>1</b>', [Xml.Linq.XElement]::Parse('<c>2</c>') }
-        (Get-WiberMessage hidden).Payload | Should -Be $rows, "{`"a`":{`"t`":$rows}}", "{`"a`":[$rows,$rows]}", '{"a":["<b>1</b>","<c>2</c>"]}'
+        (Get-WiberMessage hidden).GetText() | Should -Be $rows, "{`"a`":{`"t`":$rows}}", "{`"a`":[$rows,$rows]}", '{"a":["<b>1</b>","<c>2</c>"]}'
     }
 
     It 'is rejected for secrets, in any field' {

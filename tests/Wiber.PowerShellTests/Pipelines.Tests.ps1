@@ -38,7 +38,7 @@ Describe 'Sending' {
     }
 
     It 'takes the cluster from objects of the module and from no others' {
-        [pscustomobject]@{ Payload = 'mine'; Config = './nowhere.toml' } | Send-WiberMessage own-config
+        [pscustomobject]@{ Payload = 'mine'; Config = './nowhere.toml' } | Send-WiberMessage own-config -Payload { $_.Payload }
         (Receive-WiberMessage own-config).Payload | Should -Be 'mine'
         Disconnect-WiberCluster
         try {
@@ -74,8 +74,8 @@ Describe 'Sending' {
     It 'gets past JSON that no objects can be made of' {
         $odd = '{"a":"\ud800"}', "$('[' * 64)$(']' * 64)", '{"a":1,"a":2}', '1e999'
         $odd | Send-WiberMessage odd-json -ContentType application/json
-        (Receive-WiberMessage odd-json).Payload | Should -Be $odd
-        Receive-WiberMessage odd-json -AsJson | Should -HaveCount $odd.Count
+        (Receive-WiberMessage odd-json).GetText() | Should -Be $odd
+        (Receive-WiberMessage odd-json).ForEach({ , $_.Payload }) | Should -HaveCount $odd.Count
     }
 
     It 'sends the lines of a file' {
@@ -146,16 +146,15 @@ Describe 'Payloads' {
         $read.GetBytes() | Should -Be $bytes
     }
 
-    It 'are objects again with -AsJson' {
+    It 'are objects again' {
         $order = [pscustomobject]@{ Total = 12.5; Lines = @('a', 'b'); Customer = @{ Name = 'ana'; Active = $true }; Note = $null }
         $order | Send-WiberMessage orders
-        $read = (Receive-WiberMessage orders -AsJson).Payload
+        $read = (Receive-WiberMessage orders).Payload
         $read.Total | Should -Be 12.5
         $read.Lines | Should -Be 'a', 'b'
         $read.Customer.Name | Should -Be 'ana'
         $read.Customer.Active | Should -BeTrue
         $read.Note | Should -BeNullOrEmpty
-        (Receive-WiberMessage orders).Payload | Should -BeOfType [string]
     }
 
     It 'are tables where a name cannot be that of a property, and keep nobody from the messages behind them' {
@@ -166,7 +165,7 @@ Describe 'Payloads' {
         $read[0].Payload[''] | Should -Be 1
         $read[0].Payload.b['psobject'] | Should -Be 2
         $read[1].Payload[0]['pstypenames'] | Should -Be 'x'
-        $read[2].Payload | Should -BeOfType [string]
+        { $read[2].Payload.a } | Should -Throw '*cannot be read as JSON*'
         $read[3].Payload.last | Should -BeTrue
     }
 
@@ -180,8 +179,8 @@ Describe 'Payloads' {
         [datetime] $read[4] | Should -Be (Get-Date '2026-01-31')
     }
 
-    It 'of processes, files and other objects are written as deep as was asked' {
-        Get-Item $TestDrive | Send-WiberMessage files -AsJson -Depth 1
+    It 'of files have their properties with -AsJson' {
+        Get-Item $TestDrive | Send-WiberMessage files -AsJson
         (Receive-WiberMessage files -AsJson).Payload.Name | Should -Be (Get-Item $TestDrive).Name
     }
 

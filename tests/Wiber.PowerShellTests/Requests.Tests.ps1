@@ -13,9 +13,9 @@ AfterAll {
 Describe 'A request' {
     It 'is answered by a handler, as text and as objects' {
         Register-WiberHandler prices { Send-WiberReply ([ordered]@{ Item = "$_"; Price = 3 }) -To $_ } -Group clerks | Out-Null
-        $answer = Invoke-WiberRequest prices tea -AsJson -TimeoutSeconds 60
+        $answer = Invoke-WiberRequest prices tea -TimeoutSeconds 60
         $answer.Payload.Item, $answer.Payload.Price | Should -Be 'tea', 3
-        ('milk', 'sugar' | Invoke-WiberRequest prices -TimeoutSeconds 60).Payload | Should -Be '{"Item":"milk","Price":3}', '{"Item":"sugar","Price":3}'
+        ('milk', 'sugar' | Invoke-WiberRequest prices -TimeoutSeconds 60).GetText() | Should -Be '{"Item":"milk","Price":3}', '{"Item":"sugar","Price":3}'
         Unregister-WiberHandler prices
     }
 

@@ -122,7 +122,7 @@ Describe 'A job' {
     It 'formats a date as it was stored, unless the script specifies a format' {
         $null = Register-WiberHandler $queue { $day = $_.Payload.Day; $day.ToString(); '{0} {0:yyyy}' -f $day; $day.ToString('MM'); "$($_.Payload)" }
         Start-WiberJob $queue ([pscustomobject] @{ Day = [datetime] '2020-01-02' }) | Receive-WiberJob -Wait -Timeout 60 |
-            Should -Be '2020-01-02T00:00:00', '2020-01-02T00:00:00 2020', '01', '@{Day=2020-01-02T00:00:00}'
+            Should -Be '2020-01-02T00:00:00', '2020-01-02T00:00:00 2020', '01', '{"Day":"2020-01-02T00:00:00"}'
     }
 
     It 'converts its values as PowerShell converted their text' -Tag Isolated {
@@ -160,7 +160,7 @@ Describe 'A job' {
             ($table | ConvertTo-Csv) + ($table | ConvertTo-Json -Compress) -join ' '
         }
         Start-WiberJob $queue ([ordered] @{ Z = 1; M = 'x'; A = 2 }) | Receive-WiberJob -Wait -Timeout 60 |
-            Should -Be '1|1|True|3|Z M A|Z M A|@{Z=1; M=x; A=2}', 2, 2, '"Z","M","A" "1","x","3" {"Z":1,"M":"x","A":3}'
+            Should -Be '1|1|True|3|Z M A|Z M A|{"Z":1,"M":"x","A":2}', 2, 2, '"Z","M","A" "1","x","3" {"Z":1,"M":"x","A":3}'
     }
 
     It 'ignores types that do not fit the payload: <_>' -ForEach '{', '{"a":"DateTime"}', '[[]]', '{"a":{"":7}}' {
@@ -182,15 +182,11 @@ Describe 'A job' {
             Receive-WiberJob -Wait -Timeout 60 | Should -Be 1000
     }
 
-    It 'warns if its handler reads JSON as text, but not if it parses it: <Block>' -ForEach @(
-        @{ Block = { $_.Payload.Name }; Headers = @{}; Output = $null; Warnings = 1 }
-        @{ Block = { ($_.Payload | ConvertFrom-Json).Name }; Headers = @{}; Output = 'ana'; Warnings = 0 }
-        @{ Block = { ($_.Payload | ConvertFrom-Json).Name }; Headers = @{ 'content-type' = 'application/json' }; Output = 'ana'; Warnings = 0 }
-    ) {
-        $null = Register-WiberHandler $queue $Block
-        Send-WiberMessage $queue '{"Name":"ana"}' -Headers $Headers -PassThru |
-            Receive-WiberJob $queue -Wait -Timeout 60 -WarningVariable warned 3>$null | Should -Be $Output
-        @($warned -match 'application/json').Count | Should -Be $Warnings
+    It 'fails before its script runs if the parameters cannot receive <_>' -ForEach '{"t":7,"T":900}', '{"t":7,"t":900}' {
+        Set-Content job.ps1 'param($T) $T'
+        $null = Register-WiberHandler $queue -FilePath job.ps1
+        (Send-WiberMessage $queue $_ -ContentType application/json -PassThru | Wait-WiberJob $queue -Timeout 60).LastError |
+            Should -Match 'did not run'
     }
 
     It 'is a dry run of a script that supports WhatIf, and does not run another script' -ForEach @(
@@ -223,10 +219,9 @@ Describe 'A job' {
     ) {
         Set-Content list.txt "`r`nZoë`r`n `r`n`r`nben`r`n`r`n" -Encoding $Encoding -NoNewline
         Set-Content list.csv "Name,City`r`nZoë,x`r`n,`r`n`r`n , `r`nben,y`r`n`r`n" -Encoding $Encoding -NoNewline
-        (Get-Content list.txt | Start-WiberJob $queue -WarningVariable lines 3>$null).Preview | Should -Be 'Zoë', 'ben'
-        (Import-Csv list.csv | Start-WiberJob $queue -WarningVariable rows 3>$null).Preview |
+        (Get-Content list.txt | Start-WiberJob $queue).Preview | Should -Be 'Zoë', 'ben'
+        (Import-Csv list.csv | Start-WiberJob $queue).Preview |
             Should -Be '{"Name":"Zoë","City":"x"}', '{"Name":"ben","City":"y"}'
-        $lines.Count, $rows.Count | Should -Be 1, 1
         @(Start-WiberJob $queue ''; Start-WiberJob $queue ([pscustomobject] @{ Filter = $null })).Count | Should -Be 2
     }
 

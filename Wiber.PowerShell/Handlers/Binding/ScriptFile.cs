@@ -64,6 +64,12 @@ internal sealed class ScriptFile
     public void AddCall(Shell shell, SessionState session, object? payload)
     {
         shell.AddCommand(_path, useLocalScope: true);
+        if (payload is InvalidJson invalid)
+        {
+            throw new MessageFailedException($"{Name} did not run, because {invalid.Problem}");
+        }
+
+        payload = (payload as PSObject)?.BaseObject as object?[] ?? payload;
         if (ToTable(payload) is { } properties)
         {
             AddParameters(shell, Load(session), properties, isRow: payload is not IDictionary);
@@ -94,6 +100,11 @@ internal sealed class ScriptFile
         // The metadata omits common parameters, so a payload cannot set -ErrorAction.
         var metadata = new CommandMetadata(script);
         var unused = new HashSet<string>(properties.Keys.Cast<string>(), StringComparer.OrdinalIgnoreCase);
+        if (unused.Count < properties.Count)
+        {
+            throw new MessageFailedException($"{Name} did not run, because the payload has names that differ only in case; rename them");
+        }
+
         var unbound = new List<ParameterMetadata>();
         foreach (ParameterMetadata parameter in metadata.Parameters.Values)
         {

@@ -22,7 +22,6 @@ internal enum ReportKind : byte
     Postponement,
     PermanentError,
     SkippedCommand,
-    ReadsText,
 
     /// <summary>The process is exiting during the script. The texts are those of <see cref="Ended"/>, if the exit code is 0.</summary>
     Exiting,

@@ -206,9 +206,6 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
                 case ReportKind.SkippedCommand:
                     attempt.SkippedCommand = text;
                     break;
-                case ReportKind.ReadsText:
-                    attempt.ReadsText = true;
-                    break;
                 default:
                     (_result, attempt.Detail) = ((kind, text), detail!);
                     break;

@@ -54,13 +54,12 @@ internal sealed class IsolatedJob : IRunningJob
         writer.Write(message.Member);
     }
 
-    public static WiberGroupMessage ReadMessage(BinaryReader reader, PayloadMode mode, Reporter report)
+    public static WiberGroupMessage ReadMessage(BinaryReader reader, bool asJson, Reporter report)
     {
         Message stored = JsonSerializer.Deserialize(reader.ReadString(), WiberJsonContext.Default.Message)!;
         stored.Attempt = reader.ReadInt32();
         stored.Origin = reader.ReadOptional() is { } queue ? new IsolatedJob(queue, reader, report) : null;
-        return new WiberGroupMessage(
-            stored, PayloadReader.Read(stored, mode), reader.ReadString(), reader.ReadString(), reader.ReadString(), commit: null);
+        return new WiberGroupMessage(stored, asJson, reader.ReadString(), reader.ReadString(), reader.ReadString(), commit: null);
     }
 
     public void Postpone(TimeSpan delay) => _report(ReportKind.Postponement, $"{Postponement = RunningJob.RequirePostponement(delay):c}");

@@ -11,7 +11,7 @@ namespace Wiber.PowerShell.Handlers.Isolation;
 /// The out-of-process runspaces of Start-Job are not an option. Their transport is the standard output that programs inherit, so
 /// Start-Process -NoNewWindow breaks it, and the rules of <see cref="HandlerRunspace"/> need a local host.
 /// </remarks>
-internal sealed class IsolatedLauncher(HandlerSource source, RunspaceTemplate template, PayloadMode mode)
+internal sealed class IsolatedLauncher(HandlerSource source, RunspaceTemplate template, bool asJson)
 {
     private readonly IDictionary _environment = Environment.GetEnvironmentVariables();
     private readonly string[] _folders = [Path.GetDirectoryName(typeof(IsolatedLauncher).Assembly.Location)!, template.Folder];
@@ -19,7 +19,7 @@ internal sealed class IsolatedLauncher(HandlerSource source, RunspaceTemplate te
     {
         writer.WriteBytes(Frames.Encode(source.Write));
         template.Write(writer);
-        writer.Write((byte)mode);
+        writer.Write(asJson);
     });
 
     /// <summary>Returns the error that ends the handler, because the process of an attempt did not begin it.</summary>

@@ -47,8 +47,8 @@ internal sealed class IsolatedSession : IDisposable
     {
         byte[] encodedSource = _reader.ReadBytes();
         var template = new RunspaceTemplate(_reader);
-        var mode = (PayloadMode)_reader.ReadByte();
-        WiberMessage? message = _reader.ReadBoolean() ? IsolatedJob.ReadMessage(_reader, mode, Report) : null;
+        bool asJson = _reader.ReadBoolean();
+        WiberMessage? message = _reader.ReadBoolean() ? IsolatedJob.ReadMessage(_reader, asJson, Report) : null;
         new Thread(() => WatchWorker(message?.Stored.Job as IsolatedJob)) { IsBackground = true }.Start();
         AppDomain.CurrentDomain.ProcessExit += (_, _) => ReportExit();
 
@@ -90,11 +90,6 @@ internal sealed class IsolatedSession : IDisposable
         }
 
         Report(ReportKind.SkippedCommand, attempt.SkippedCommand);
-        if (attempt.ReadsText)
-        {
-            Report(ReportKind.ReadsText);
-        }
-
         Report(ReportKind.Ended, reason, attempt.Detail);
         if (_stopping.IsCancellationRequested)
         {
