@@ -22,7 +22,7 @@ internal sealed class ConsumerService : IHostedLifecycleService
     private readonly CancellationTokenSource _receiving = new();
     private readonly CancellationTokenSource _handling = new();
     private readonly ConsumerDescription _consumer;
-    private readonly Func<Message, MessageHandler?> _findHandler;
+    private readonly MessageHandler _handle;
     private readonly WiberClient _client;
     private readonly IServiceScopeFactory _scopes;
     private readonly ConsumerStates _states;
@@ -41,7 +41,7 @@ internal sealed class ConsumerService : IHostedLifecycleService
         _scopes = scopes;
         _states = states;
         _logger = loggers.CreateLogger($"{typeof(ConsumerService).Namespace}.{consumer.Topic}.{consumer.Group}");
-        _findHandler = consumer.Bind(_logger);
+        _handle = consumer.Bind(_logger);
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -150,18 +150,10 @@ internal sealed class ConsumerService : IHostedLifecycleService
         using Activity? activity = MessageSpans.StartConsume(MessageTrace.Source, "process", message, _consumer.Group);
         try
         {
-            if (_findHandler(message) is not { } handle)
-            {
-                _logger.LogWarning(
-                    "Skipped message {Place}, whose payload is null. Set WiberConsumerOptions.ReceiveNull to handle such messages",
-                    PlaceOf(message));
-                return;
-            }
-
             AsyncServiceScope scope = _scopes.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
             {
-                await handle(new MessageContext(message, scope.ServiceProvider), cancellationToken).ConfigureAwait(false);
+                await _handle(new MessageContext(message, scope.ServiceProvider), cancellationToken).ConfigureAwait(false);
             }
         }
         catch (Exception error)

@@ -47,8 +47,7 @@ internal sealed record QueueDeclaration(QueuePolicy Policy)
     public TaskCompletionSource Decided { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 }
 
-internal sealed record ScheduleDeclaration(
-    string Cron, string Queue, Func<WiberClient, OutgoingMessage> Write, ScheduleOptions Options);
+internal sealed record ScheduleDeclaration(string Cron, string Queue, Func<OutgoingMessage> Write, ScheduleOptions Options);
 
 /// <summary>
 /// Applies each declaration once the cluster is reachable. It never applies one twice, because an old instance that reconnects
@@ -70,7 +69,7 @@ internal sealed class DeclarationService(
     public override Task StartAsync(CancellationToken cancellationToken)
     {
         _jobs = declarations.Schedules.Where(each => each.Value is not null)
-            .ToDictionary(each => each.Key, each => each.Value!.Write(client));
+            .ToDictionary(each => each.Key, each => each.Value!.Write());
         return base.StartAsync(cancellationToken);
     }
 

@@ -1,7 +1,3 @@
-using Microsoft.Extensions.Logging;
-using Wiber.Client.Api;
-using Wiber.Client.Consuming;
-
 namespace Wiber.Client.Hosting;
 
 /// <summary>The handlers that one worker has for its queue, one for each job type. It is complete once the host starts.</summary>
@@ -23,7 +19,7 @@ internal sealed class JobHandlers(string queue)
         if (taken.Intersect(JobType.Of(handler.Type).Names).FirstOrDefault() is { } name)
         {
             throw new InvalidOperationException(
-                $"queue \"{queue}\" already has a handler for a job type named {name}; remove one, or rename its type");
+                $"queue \"{queue}\" already has a handler for a job type named {name}; remove one, or give its type another [JobName]");
         }
 
         if (options is not null && Options is not null && options != Options)
@@ -38,55 +34,28 @@ internal sealed class JobHandlers(string queue)
     }
 
     /// <exception cref="InvalidOperationException">A type has no JSON metadata.</exception>
-    public BoundJobHandler[] Bind(TopicTypes types, ILogger logger) =>
-        [.. _handlers.Select(handler => handler.Bind(types, Options?.ReceiveNull ?? false, logger))];
+    public BoundJobHandler[] Bind(TopicTypes types) =>
+        [.. _handlers.Select(handler => handler.Bind(types, Options?.ReceiveNull ?? false))];
 }
 
-/// <summary>Runs the application's handler with the payload that was read for it.</summary>
+/// <summary>Reads a message's payload, and runs the application's handler with it.</summary>
 internal delegate Task MessageHandler(MessageContext context, CancellationToken cancellationToken);
 
 /// <summary>A handler as it was registered.</summary>
 /// <param name="Type">The job type.</param>
 /// <param name="Bind">Looks up the JSON metadata. Its second argument is <see cref="WiberConsumerOptions.ReceiveNull"/>.</param>
-internal sealed record JobHandler(Type Type, Func<TopicTypes, bool, ILogger, BoundJobHandler> Bind)
+internal sealed record JobHandler(Type Type, Func<TopicTypes, bool, BoundJobHandler> Bind)
 {
     public string Name { get; } = JobType.Of(Type).Name;
 
     public static JobHandler Of<T>(Func<TopicTypes, Func<T, MessageContext, CancellationToken, Task>> create) =>
-        new(typeof(T), (types, receivesNull, logger) =>
+        new(typeof(T), (types, receivesNull) =>
         {
-            var reader = new PayloadReader<T>(types.JsonOf<T>());
+            var reader = new PayloadReader<T>(types.JsonOf<T>(), receivesNull);
             Func<T, MessageContext, CancellationToken, Task> handle = create(types);
-            var type = JobType.Of(typeof(T));
-            return new BoundJobHandler(type, reader.AcceptsAnyType, reader.Fits, reader.Matches, reader.IsComplete, message =>
-            {
-                T job = reader.ReadJob(message, receivesNull);
-                foreach (string property in reader.ListNewlyMissing(message))
-                {
-                    logger.LogWarning(
-                        "The payload of job {Id} lacks {Property}, so the handler of {Type} receives its default value. "
-                        + "Further such jobs are not logged",
-                        message.Id,
-                        property,
-                        type.Name);
-                }
-
-                return (context, cancellationToken) => handle(job, context, cancellationToken);
-            });
+            return new BoundJobHandler(JobType.Of(typeof(T)), (context, stop) => handle(reader.Read(context.Message), context, stop));
         });
 }
 
 /// <summary>A handler with the JSON metadata of its type.</summary>
-/// <param name="Type">The names of the job type.</param>
-/// <param name="AcceptsAnyType">Whether the type has no properties of its own, as a string or a JsonElement.</param>
-/// <param name="Fits">Whether a payload can be read as the type.</param>
-/// <param name="Matches">Whether a payload has only properties of the type.</param>
-/// <param name="IsComplete">Whether a payload has every property of the type.</param>
-/// <param name="Read">Deserializes a payload, and throws <see cref="MessageFailedException"/> if it does not fit.</param>
-internal sealed record BoundJobHandler(
-    JobType Type,
-    bool AcceptsAnyType,
-    Func<Message, bool> Fits,
-    Func<Message, bool> Matches,
-    Func<Message, bool> IsComplete,
-    Func<Message, MessageHandler> Read);
+internal sealed record BoundJobHandler(JobType Type, MessageHandler Handle);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
@@ -10,13 +11,15 @@ namespace Wiber.Client.Hosting;
 /// <summary>Serializes jobs and their results, with the types that a worker or PowerShell needs to read them.</summary>
 internal static class JobPayload
 {
+    /// <summary>Such a type does not tell which job it holds.</summary>
+    public static bool HoldsAnyJson(Type type) => typeof(JsonNode).IsAssignableFrom(type)
+        || type == typeof(object) || type == typeof(JsonElement) || type == typeof(JsonElement?) || type == typeof(JsonDocument);
+
     public static Type ItemOf(Type collection) =>
         collection.GetElementType() ?? collection.GenericTypeArguments.LastOrDefault() ?? typeof(object);
 
-    /// <param name="job">The job.</param>
-    /// <param name="json">The metadata of its type.</param>
-    /// <param name="warn">Receives a warning if the types of the payload are omitted.</param>
-    public static OutgoingMessage Write<T>(TopicMessage<T> job, JsonTypeInfo<T> json, Action<string> warn)
+    /// <exception cref="ArgumentException">The payload's types exceed the limit of their header.</exception>
+    public static OutgoingMessage Write<T>(TopicMessage<T> job, JsonTypeInfo<T> json)
     {
         OutgoingMessage message = job.Serialize(json);
         JsonTypeInfo actual = json;
@@ -25,10 +28,16 @@ internal static class JobPayload
             (actual, message) = (derived, message with { Payload = JsonSerializer.SerializeToUtf8Bytes(job.Value, derived) });
         }
 
-        // A type such as JsonElement does not tell which job it holds.
-        if (actual.Kind != JsonTypeInfoKind.None || actual.Type == typeof(string))
+        if (!HoldsAnyJson(actual.Type))
         {
-            message = JobType.Of(actual.Type).AddTo(message);
+            var type = JobType.Of(actual.Type);
+            message = type.AddTo(message);
+
+            // The cluster counts the children of all other types together.
+            if (actual.Kind != JsonTypeInfoKind.None || actual.Type == typeof(string))
+            {
+                message = TypeHeaders.Of(actual.Type).AddTo(message, type);
+            }
         }
 
         using var document = JsonDocument.Parse(message.Payload, new() { MaxDepth = actual.Options.MaxDepth });
@@ -36,8 +45,10 @@ internal static class JobPayload
         string? types = FindTypes(document.RootElement, actual.Type, actual.Options);
         if (types is not null && !PayloadTypes.Fits(types))
         {
-            warn(PayloadTypes.TooLarge);
-            return message;
+            throw new ArgumentException(
+                "the job has too many dates or dictionaries to describe their types to a worker; replace a large dictionary with a "
+                + "list of records, or split the job",
+                nameof(job));
         }
 
         return types is null ? message : message.WithHeaders(new MessageHeader(PayloadTypes.Header, types));

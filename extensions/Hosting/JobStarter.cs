@@ -29,8 +29,7 @@ public sealed class JobStarter : IJobStarter
         TimeSpan? delay = null,
         CancellationToken cancellationToken = default)
     {
-        OutgoingMessage message =
-            JobPayload.Write(new TopicMessage<T>(job) { Key = key, Id = id, Delay = delay }, _types.JsonOf<T>(), _client.Report);
+        OutgoingMessage message = JobPayload.Write(new TopicMessage<T>(job) { Key = key, Id = id, Delay = delay }, _types.JsonOf<T>());
         return CallAsync(queue, () => _client.StartJobAsync(queue, message, cancellationToken), cancellationToken);
     }
 
@@ -84,7 +83,7 @@ public sealed class JobStarter : IJobStarter
     public async Task<JobResult<TResult>?> GetResultAsync<TResult>(
         string queue, string id, CancellationToken cancellationToken = default)
     {
-        JsonTypeInfo<TResult> json = _types.JsonOf<TResult>();
+        JsonTypeInfo<TResult> json = StrictJson.Of(_types.JsonOf<TResult>());
         QueueJob? job = await GetJobAsync(queue, id, cancellationToken).ConfigureAwait(false);
         if (job?.Status != JobStatus.Done)
         {
@@ -168,7 +167,7 @@ public sealed class JobStarter : IJobStarter
     {
         JsonTypeInfo<T> json = _types.JsonOf<T>();
         IEnumerable<ChildJob> children = jobs.Select(job => new ChildJob(
-            JobPayload.Write(job, json, _client.Report),
+            JobPayload.Write(job, json),
             earlier => (job.Id is not null || earlier.Key == job.Key) && JobPayload.IsEarlierVersion(earlier, job.Value, json)));
         return CallAsync(queue, () => _client.StartInRunAsync(queue, parent, children, cancellationToken), cancellationToken);
     }

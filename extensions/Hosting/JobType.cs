@@ -1,123 +1,72 @@
 using System.Collections.Concurrent;
 using System.Reflection;
-using System.Text.RegularExpressions;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 
 namespace Wiber.Client.Hosting;
 
-/// <summary>
-/// The names of a job's type. They have no namespace, so that a type can move, and another service can have its own copy. Only
-/// the name of a role, such as Command, has the last part of it.
-/// </summary>
-/// <param name="ShortName">The oldest name without declaring types. It is the only name that a worker of 0.7.0 reads.</param>
-/// <param name="Names">
-/// The current name and the former ones, with declaring types. Empty if the sender has specified none.
-/// </param>
-/// <param name="Origin">The sender's exact type, or null if the sender has specified none.</param>
-internal sealed partial record JobType(string ShortName, string[] Names, TypeOrigin? Origin)
+/// <summary>The names of a job's type.</summary>
+/// <param name="Names">The current name, and then the former ones.</param>
+/// <param name="Identity">The .NET type as 0.8.0 specified it, or null for a job that has its names instead.</param>
+internal sealed record JobType(string[] Names, string? Identity = null)
 {
-    public const string ShortNameHeader = "wiber-job-type";
-
-    private const string NamesHeader = "wiber-job-type-names";
-    private const string OriginHeader = "wiber-job-origin";
+    private const string NamesHeader = "wiber-job-names";
 
     private static readonly ConcurrentDictionary<Type, JobType> Known = new();
 
-    public string Name => Names.FirstOrDefault() ?? ShortName;
+    public string Name => Names[0];
 
-    /// <summary>Whether the name, such as Command, leaves the meaning to the declaring type or the namespace.</summary>
-    public bool HasRoleName => RoleName().IsMatch(Shorten(Name));
-
-    /// <exception cref="InvalidOperationException">A former name is invalid.</exception>
-    public static JobType Of(Type type) => Known.GetOrAdd(type, static type =>
-    {
-        string oldest = Format(type, usesFormerNames: true);
-        return new JobType(
-            Shorten(oldest),
-            [.. ListFormerNames(type).Prepend(Format(type, usesFormerNames: false)).Append(oldest).Distinct()],
-            TypeOrigin.Of(type));
-    });
+    /// <exception cref="InvalidOperationException">A name is invalid.</exception>
+    public static JobType Of(Type type) =>
+        Known.GetOrAdd(type, static type => new([.. ListNames(type).Distinct()], TypeHeaders.Of(type).ToJobType().Identity));
 
     /// <summary>Returns null for a job that names no type.</summary>
-    public static JobType? Read(Message job) => job.FindHeader(ShortNameHeader) is { } name
-        ? new(
-            name,
-            job.FindHeader(NamesHeader)?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [],
-            TypeOrigin.Parse(job.FindHeader(OriginHeader)))
-        : null;
-
-    public OutgoingMessage AddTo(OutgoingMessage job) => job.WithHeaders(
-        new MessageHeader(ShortNameHeader, ShortName),
-        new MessageHeader(NamesHeader, string.Join(' ', Names)),
-        new MessageHeader(OriginHeader, $"{Origin}"));
-
-    /// <summary>Whether a job has this type, as far as its headers tell.</summary>
-    public bool Includes(JobType job) => job.Names.Length > 0
-        ? Array.Exists(job.Names, Names.Contains)
-        : Array.Exists(Names, name => name == job.ShortName || Shorten(name) == job.ShortName);
-
-    /// <summary>Whether one type is nested, and the other is a top-level type of the same name.</summary>
-    public bool DiffersOnlyInNesting(JobType other) => Shorten(Name) == other.Name || Name == Shorten(other.Name);
-
-    public bool DiffersOnlyInDeclaringTypes(JobType other) =>
-        Names.Select(Shorten).Intersect(other.Names.Select(Shorten)).Any();
-
-    /// <summary>Whether one type lists the other's full name as a former name.</summary>
-    public bool IsJoinedWith(JobType other) =>
-        Names.Skip(1).Contains(other.Origin?.Name) || other.Names.Skip(1).Contains(Origin?.Name);
-
-    /// <summary>The last part of the namespace, unless that only names the program.</summary>
-    private static string? FindFeature(Type type) =>
-        type.Namespace is { } space && !$"{type.Assembly.GetName().Name}.".StartsWith($"{space}.", StringComparison.Ordinal)
-            ? space.Split('.')[^1]
-            : null;
-
-    private static string Shorten(string name) => DeclaringTypes().Replace(name, "");
-
-    private static IReadOnlyList<string> ListFormerNames(Type type)
+    public static JobType? Read(Message job)
     {
-        IReadOnlyList<string> names = type.GetCustomAttribute<FormerJobNameAttribute>()?.Names ?? [];
-        return names.Any(name => string.IsNullOrEmpty(name) || name.Any(char.IsWhiteSpace))
-            ? throw new InvalidOperationException($"a former name of the job type {type.Name} is empty or contains white space")
-            : names;
+        string[] names = job.FindHeader(NamesHeader)?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
+        JobType? type = names.Length > 0 ? new(names) : TypeHeaders.Read(job)?.ToJobType();
+
+        // No handler can have an anonymous type.
+        return type is null || type.Name.StartsWith("<>", StringComparison.Ordinal) ? null : type;
     }
 
-    private static string Format(Type type, bool usesFormerNames)
+    public static IReadOnlyList<string> ListFormerNames(Type type) => type.GetCustomAttribute<FormerJobNameAttribute>()?.Names ?? [];
+
+    /// <summary>The name as C# writes it, without type arguments.</summary>
+    public static string FormatWithDeclaringTypes(Type type) =>
+        (type.DeclaringType is { } outer ? $"{FormatWithDeclaringTypes(outer)}." : "") + type.Name.Split('`')[0];
+
+    public OutgoingMessage AddTo(OutgoingMessage job) => job.WithHeaders(new MessageHeader(NamesHeader, string.Join(' ', Names)));
+
+    /// <summary>Whether a job has this type. Two types that only share a former name are different.</summary>
+    public bool Includes(JobType job) =>
+        Names.Contains(job.Name) || job.Names.Contains(Name) || (job.Identity is not null && job.Identity == Identity);
+
+    private static IEnumerable<string> ListNames(Type type)
     {
         type = Nullable.GetUnderlyingType(type) ?? type;
-        if (usesFormerNames && ListFormerNames(type) is [var oldest, ..])
+        if (type.IsArray)
         {
-            return oldest;
+            return ListNames(type.GetElementType()!).Select(item => $"{item}[]");
         }
 
-        // The name of an array of a generic type is released in the runtime's form, such as List`1[].
-        if (type.IsSZArray && type.GetElementType() is { IsGenericType: false } item)
+        string prefix = type.Namespace is null ? "" : $"{type.Namespace}.";
+        string[] declared = [type.GetCustomAttribute<JobNameAttribute>()?.Name ?? prefix + FormatWithDeclaringTypes(type),
+            .. ListFormerNames(type)];
+        if (declared.Any(name => string.IsNullOrEmpty(name) || name.Any(char.IsWhiteSpace)))
         {
-            return $"{Format(item, usesFormerNames)}[]";
+            throw new InvalidOperationException($"a name of the job type {type.Name} is empty or contains white space");
         }
 
-        IEnumerable<string> arguments = type.GenericTypeArguments.Select(each => Format(each, usesFormerNames));
-        string name = type.IsGenericType
-            ? $"{type.Name.Split('`')[0]}<{string.Join(',', arguments)}>"
-            : type.Name;
-        if (!type.IsNested && RoleName().IsMatch(type.Name) && FindFeature(type) is { } feature)
+        // As in C#, a simple name also refers to a type of the same namespace.
+        IEnumerable<string> names = declared.Concat(declared.Skip(1).Where(name => !name.Contains('.')).Select(name => prefix + name));
+        string separator = "<";
+        foreach (Type argument in type.GenericTypeArguments)
         {
-            return $"{feature}.{name}";
+            names = [.. names.SelectMany(_ => ListNames(argument), (name, item) => name + separator + item)];
+            separator = ",";
         }
 
-        for (Type? outer = type.DeclaringType; outer is not null; outer = outer.DeclaringType)
-        {
-            name = $"{outer.Name.Split('`')[0]}.{name}";
-        }
-
-        return name;
+        return type.IsGenericType ? names.Select(name => $"{name}>") : names;
     }
-
-    [GeneratedRegex(@"[^<>,.]+\.")]
-    private static partial Regex DeclaringTypes();
-
-    [GeneratedRegex(@"\b(Args|Arguments|Cmd|Command|Data|Dto|Event|Input|Job|Message|Model|Notification|Options|Parameters|Params|"
-        + @"Payload|Query|Request|Task|Work)\b")]
-    private static partial Regex RoleName();
 }

@@ -1,6 +1,4 @@
-using System.Collections.Concurrent;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.Unicode;
 using Wiber.Client.Api;
@@ -10,7 +8,7 @@ using Wiber.Client.Text;
 namespace Wiber.Client.Hosting;
 
 /// <summary>Deserializes payloads. The serializer alone would read any JSON object as any type, with default values.</summary>
-internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
+internal sealed class PayloadReader<T>
 {
     private const int ShownNamesMax = 10;
 
@@ -18,53 +16,44 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
     private const int ShortNameMax = 5;
 
     /// <summary>For such a type, text that is not JSON is corrupt.</summary>
-    private static readonly bool HoldsAnyJson = typeof(JsonNode).IsAssignableFrom(typeof(T))
-        || ((Type[])[typeof(object), typeof(JsonElement), typeof(JsonElement?), typeof(JsonDocument)]).Contains(typeof(T));
+    private static readonly bool HoldsAnyJson = JobPayload.HoldsAnyJson(typeof(T));
 
-    private readonly HashSet<string> _properties = ListProperties(json);
-    private readonly ConcurrentDictionary<string, bool> _reported = new(StringComparer.Ordinal);
+    private readonly JsonTypeInfo<T> _json;
+    private readonly HashSet<string> _properties;
+    private readonly bool _checksNames;
+    private readonly bool _receivesNull;
 
-    public bool AcceptsAnyType { get; } = json.Kind is JsonTypeInfoKind.None or JsonTypeInfoKind.Dictionary;
-
-    /// <summary>
-    /// Returns the value, or the default for a null payload. Plain text is read as a JSON string, such as a date.
-    /// </summary>
-    /// <exception cref="JsonException">The payload is not JSON of this type.</exception>
-    public T? Read(Message message)
+    public PayloadReader(JsonTypeInfo<T> json, bool receivesNull)
     {
-        if (message.IsPayloadNull)
-        {
-            return default;
-        }
-
-        byte[] payload = message.GetBytes();
-        bool isText = json.Kind == JsonTypeInfoKind.None && !HoldsAnyJson
-            && PayloadForm.IsText(message.DeclaredType) && Utf8.IsValid(payload);
-        try
-        {
-            return JsonSerializer.Deserialize(payload, json);
-        }
-        catch (JsonException) when (isText)
-        {
-            return JsonSerializer.Deserialize($"\"{JsonEncodedText.Encode(payload)}\"", json);
-        }
+        _json = StrictJson.Of(json);
+        _receivesNull = receivesNull || Nullable.GetUnderlyingType(typeof(T)) is not null;
+        JsonPropertyInfo[] properties = [.. _json.Properties.Where(AbsentProperty.IsSerialized)];
+        _properties = new(
+            properties.Select(property => property.Name),
+            json.Options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal);
+        _checksNames = json.PolymorphismOptions is null && !properties.Any(each => each.IsExtensionData)
+            && !properties.All(each => each.IsRequired);
     }
 
     /// <exception cref="MessageFailedException">The payload does not fit the type.</exception>
-    public T ReadJob(Message message, bool receivesNull)
+    public T Read(Message message)
     {
         string? problem;
         try
         {
-            // As plain text, null is a word.
-            bool isText = !message.IsPayloadNull && PayloadForm.IsText(message.DeclaredType);
-            T? job = Read(message) ?? (isText && message.GetText() is T text ? text : default);
-            problem = !message.IsPayloadNull && job is not null ? FindMismatch(message)
-                : receivesNull || Nullable.GetUnderlyingType(typeof(T)) is not null ? null
-                : "it is null; set WiberConsumerOptions.ReceiveNull to handle such jobs";
+            T? value = message.IsPayloadNull ? default : Deserialize(message);
+            if (message.IsPayloadNull || value is null)
+            {
+                problem = _receivesNull ? null : "it is null; set WiberConsumerOptions.ReceiveNull to receive the type's default value";
+            }
+            else
+            {
+                problem = _checksNames ? FindMismatch(message) : null;
+            }
+
             if (problem is null)
             {
-                return job!;
+                return value!;
             }
         }
         catch (JsonException error)
@@ -72,100 +61,36 @@ internal sealed class PayloadReader<T>(JsonTypeInfo<T> json)
             problem = error.Message;
         }
 
-        throw new MessageFailedException($"the payload does not fit the job type {JobType.Of(typeof(T)).Name}: {problem}");
+        throw new MessageFailedException($"the payload does not fit the type {typeof(T)}: {problem}");
     }
 
-    public bool Fits(Message message)
+    private static string Join(IEnumerable<string> names) => string.Join(", ", names.Take(ShownNamesMax));
+
+    /// <summary>Plain text is read as a JSON string, such as a date or the word null.</summary>
+    private T? Deserialize(Message message)
     {
+        byte[] payload = message.GetBytes();
+        bool isText = _json.Kind == JsonTypeInfoKind.None && !HoldsAnyJson
+            && PayloadForm.IsText(message.DeclaredType) && Utf8.IsValid(payload);
         try
         {
-            ReadJob(message, receivesNull: false);
-            return true;
+            return JsonSerializer.Deserialize(payload, _json) ?? (isText && message.GetText() is T text ? text : default);
         }
-        catch (Exception error) when (error is MessageFailedException or ArgumentException)
+        catch (JsonException) when (isText)
         {
-            // A constructor can reject the payload of another type.
-            return false;
+            return JsonSerializer.Deserialize($"\"{JsonEncodedText.Encode(payload)}\"", _json);
         }
     }
 
-    /// <summary>Whether a payload fits the type, and has no other properties.</summary>
-    public bool Matches(Message message) => Fits(message) && (AcceptsAnyType || ListNames(message).All(_properties.Contains));
-
-    /// <summary>
-    /// Whether a payload fits the type, and leaves no property at its default. A type without properties proves nothing.
-    /// </summary>
-    public bool IsComplete(Message message)
-    {
-        if (!Fits(message))
-        {
-            return false;
-        }
-
-        using JsonDocument document = Parse(message);
-        return IsComplete(document.RootElement, json);
-    }
-
-    /// <summary>
-    /// Lists the constructor parameters that a payload which fits lacks, unless its sender omitted them or an earlier one has
-    /// lacked them. .NET 8 does not reveal a constructor's parameters, so each property of a type that needs arguments counts.
-    /// </summary>
-    public string[] ListNewlyMissing(Message message)
-    {
-        if (AcceptsAnyType || message.IsPayloadNull)
-        {
-            return [];
-        }
-
-        using JsonDocument document = Parse(message);
-        return [.. AbsentProperty.List(document.RootElement, json)
-            .Where(each => each.Owner.CreateObject is null || each.Owner.Type.IsValueType)
-            .Where(each => AbsentProperty.ReadOmitted(message)?.Contains(each.Path) != true)
-            .Select(each => $"{each.Owner.Type.Name}.{each.Name}")
-            .Where(name => _reported.TryAdd(name, true))];
-    }
-
-    private static bool IsComplete(JsonElement value, JsonTypeInfo type) => (type.Kind, value.ValueKind) switch
-    {
-        (JsonTypeInfoKind.Object, JsonValueKind.Object) =>
-            ListProperties(type) is { Count: > 0 } names && names.IsSubsetOf(value.EnumerateObject().Select(each => each.Name)),
-        (JsonTypeInfoKind.Enumerable, JsonValueKind.Array) =>
-            !type.Options.TryGetTypeInfo(JobPayload.ItemOf(type.Type), out JsonTypeInfo? item)
-            || value.EnumerateArray().All(each => IsComplete(each, item)),
-        _ => true,
-    };
-
-    private static HashSet<string> ListProperties(JsonTypeInfo type) => new(
-        type.Properties.Where(AbsentProperty.IsSerialized).Select(property => property.Name),
-        type.Options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal);
-
-    private static JsonDocument Parse(Message message) =>
-        JsonDocument.Parse(
-            message.GetBytes(),
-            new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip, MaxDepth = int.MaxValue });
-
-    private static string[] ListNames(Message message)
-    {
-        using JsonDocument document = Parse(message);
-        JsonElement root = document.RootElement;
-        return root.ValueKind == JsonValueKind.Object ? [.. root.EnumerateObject().Select(each => each.Name)] : [];
-    }
-
-    private static string Join(IEnumerable<string> names) => string.Join(", ", names.Take(ShownNamesMax).DefaultIfEmpty("none"));
-
-    /// <summary>A missing or an extra property alone is no mismatch, because a deploy can add or remove one.</summary>
+    /// <summary>A missing optional property or an extra one alone is not a mismatch, because a deploy can add or remove one.</summary>
     private string? FindMismatch(Message message)
     {
-        if (_properties.Count == 0 || json.PolymorphismOptions is not null || json.Properties.Any(each => each.IsExtensionData))
-        {
-            return null;
-        }
-
-        string[] names = ListNames(message);
+        using var document = JsonDocument.Parse(
+            message.GetBytes(),
+            new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip, MaxDepth = int.MaxValue });
+        string[] names = [.. document.RootElement.EnumerateObject().Select(each => each.Name)];
         string[] missing = [.. _properties.Except(names, _properties.Comparer)];
-        bool mayBeEmpty =
-            json.CreateObject is not null || (JobType.Read(message) is { } named && JobType.Of(typeof(T)).Includes(named));
-        if (missing.Length == _properties.Count && !(names.Length == 0 && mayBeEmpty))
+        if (missing.Length == _properties.Count && names.Length > 0)
         {
             return $"it has none of the properties {Join(_properties)}; its own are: {Join(names)}";
         }

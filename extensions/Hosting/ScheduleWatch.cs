@@ -44,9 +44,8 @@ internal sealed class ScheduleWatch(WiberClient client, Declarations declaration
             return schedule.Message is { ValueKind: JsonValueKind.Object } job
                 && router.Find(Schedule.ReadMessage(job.GetRawText())) is null;
         }
-        catch (Exception error) when (error is not OutOfMemoryException)
+        catch (JsonException)
         {
-            // The application's converters and constructors read the payload. They fail the job, but must not stop the host.
             return true;
         }
     }

@@ -1,14 +1,13 @@
 using System.Text.Json.Serialization.Metadata;
-using Microsoft.Extensions.Logging;
 using Wiber.Client.Api;
 using Wiber.Client.Telemetry;
 
 namespace Wiber.Client.Hosting;
 
 /// <summary>A topic of the service's cluster.</summary>
-internal sealed class Topic<T>(IWiberPublisher publisher, TopicTypes types, ILogger<WiberClient>? logger = null) : ITopic<T>
+internal sealed class Topic<T>(IWiberPublisher publisher, TopicTypes types) : ITopic<T>
 {
-    public string Name { get; } = types.TopicOf(typeof(T), logger);
+    public string Name { get; } = types.TopicOf(typeof(T));
 
     private readonly JsonTypeInfo<T> _json = types.JsonOf<T>();
 

@@ -3,7 +3,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Microsoft.Extensions.Logging;
 using Wiber.Client.Api;
 
 namespace Wiber.Client.Hosting;
@@ -35,35 +34,29 @@ internal sealed class TopicTypes
     /// <summary>Registers a consumer, whose topic is the default for publishing its type.</summary>
     public void AddConsumer(Type type, string topic, string? deadLetterTopic) => _consumers.Add((type, topic, deadLetterTopic));
 
-    /// <summary>Returns the topic to publish a type to. An ambiguity is only logged, because released programs run with it.</summary>
-    /// <exception cref="InvalidOperationException">The type has neither a topic nor a consumer.</exception>
-    public string TopicOf(Type type, ILogger? logger)
+    /// <summary>Returns the topic to publish a type to.</summary>
+    /// <exception cref="InvalidOperationException">The type has no topic, or several.</exception>
+    public string TopicOf(Type type)
     {
-        if (_topics.TryGetValue(type, out string? topic))
-        {
-            return topic;
-        }
-
-        string[] consumed = [.. _consumers.Where(each => each.Type == type).Select(each => each.Topic).Distinct()];
-        topic = consumed.OrderBy(IsDeadLetterTopic).FirstOrDefault() ?? throw new InvalidOperationException(
+        RequireUnambiguousTopic(type);
+        return ListTopics(type).FirstOrDefault() ?? throw new InvalidOperationException(
             $"no topic is registered for {type.Name}: call AddTopic<{type.Name}>(\"...\") after AddWiber");
-        if (consumed.Length > 1 || IsDeadLetterTopic(topic))
-        {
-            logger?.LogWarning(
-                "ITopic<{Type}> publishes to {Topic}, which was inferred from the consumers of {Topics}. Call AddTopic to choose the topic",
-                type.Name,
-                topic,
-                string.Join(", ", consumed));
-        }
+    }
 
-        return topic;
+    /// <summary>A consumer calls this at startup, because an <see cref="ITopic{T}"/> may be resolved only by a later request.</summary>
+    /// <exception cref="InvalidOperationException">The type has several topics.</exception>
+    public void RequireUnambiguousTopic(Type type)
+    {
+        if (ListTopics(type) is { Length: > 1 } topics)
+        {
+            throw new InvalidOperationException(
+                $"{type.Name} is consumed from several topics ({string.Join(", ", topics)}): call AddTopic<{type.Name}>(\"...\") "
+                + $"after AddWiber, with the one that ITopic<{type.Name}> publishes to");
+        }
     }
 
     /// <summary>Whether this service has itself written or read a job's type.</summary>
-    public bool HasUsed(JobType job) => _used.Any(each => JobType.Of(each.Key).Name == job.Name);
-
-    /// <summary>Whether this service has the exact type of a job. A native program finds only some types by their names.</summary>
-    public bool Has(TypeOrigin origin) => _used.Any(each => JobType.Of(each.Key).Origin == origin) || origin.IsInThisProgram();
+    public bool HasUsed(JobType job) => _used.Any(each => JobType.Of(each.Key).Includes(job));
 
     /// <exception cref="InvalidOperationException">No context has the type.</exception>
     public JsonTypeInfo<T> JsonOf<T>()
@@ -101,6 +94,10 @@ internal sealed class TopicTypes
         };
         return _defaults.GetTypeInfo(type);
     }
+
+    private string[] ListTopics(Type type) => _topics.TryGetValue(type, out string? topic)
+        ? [topic]
+        : [.. _consumers.Where(each => each.Type == type && !IsDeadLetterTopic(each.Topic)).Select(each => each.Topic).Distinct()];
 
     private bool IsDeadLetterTopic(string topic) =>
         topic.EndsWith(DeadLetter.TopicSuffix, StringComparison.Ordinal) || _consumers.Exists(each => each.DeadLetterTopic == topic);

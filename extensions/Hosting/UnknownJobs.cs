@@ -41,8 +41,9 @@ internal sealed class UnknownJobs(
         {
             Prune(now);
 
-            // An attempt number that has already failed shows a retry by hand.
-            if (!_jobs.TryGetValue((job.Partition, job.Offset), out Sighting seen) || job.Attempt <= seen.FailedAttempt)
+            // A job starts over after a retry by hand: it has an attempt number that failed here, or it has been away.
+            if (!_jobs.TryGetValue((job.Partition, job.Offset), out Sighting seen) || job.Attempt <= seen.FailedAttempt
+                || now - seen.Last > timing.ForgetAfter)
             {
                 seen = new Sighting(now, now, FailedAttempt: 0);
             }
@@ -71,7 +72,6 @@ internal sealed class UnknownJobs(
         return true;
     }
 
-    /// <summary>A job can return rarely in a queue with a backlog, and forgetting it restarts its grace period.</summary>
     private void Prune(TimeSpan now)
     {
         if (_jobs.Count >= TrackedJobsMax && now - _prunedAt > timing.ForgetAfter)
@@ -128,8 +128,8 @@ internal sealed record DeployTiming
     /// <summary>The limit of the restarts, because the other workers may never be idle.</summary>
     public TimeSpan BusyGrace { get; init; } = TimeSpan.FromDays(1);
 
-    /// <summary>A worker that tracks too many jobs of unknown types forgets those that have not returned for this long.</summary>
-    public TimeSpan ForgetAfter { get; init; } = TimeSpan.FromHours(1);
+    /// <summary>The grace period of a job restarts if the job has not returned for this long.</summary>
+    public TimeSpan ForgetAfter { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>The interval of <see cref="QueueSharing"/>.</summary>
     public TimeSpan SharingCheck { get; init; } = TimeSpan.FromSeconds(10);

@@ -78,6 +78,7 @@ public sealed class WiberBuilder
 
     /// <summary>
     /// Maps a message type to the topic that it is published to. A type that is consumed from one topic is mapped automatically.
+    /// One that is consumed from several topics needs this call, or the host does not start.
     /// </summary>
     /// <exception cref="InvalidOperationException">The type is already mapped to another topic.</exception>
     public WiberBuilder AddTopic<T>(string topic)
@@ -132,7 +133,7 @@ public sealed class WiberBuilder
         return Declare(name, new ScheduleDeclaration(
             cron,
             queue,
-            client => JobPayload.Write(new TopicMessage<T>(job), _types.JsonOf<T>(), client.Report),
+            () => JobPayload.Write(new TopicMessage<T>(job), _types.JsonOf<T>()),
             options ?? new()));
     }
 

@@ -23,8 +23,8 @@ public static class WiberConsumerExtensions
     /// <param name="topic">The topic. It does not have to exist yet.</param>
     /// <param name="group">The consumer group. Services in the same group share the messages.</param>
     /// <param name="handle">
-    /// The message handler. A message succeeds if the handler returns, and fails if it throws. The token is canceled when the
-    /// host's shutdown timeout expires.
+    /// The message handler. A message succeeds if the handler returns, and fails if it throws or the payload does not fit the
+    /// type. A tombstone arrives as null. The token is canceled when the host's shutdown timeout expires.
     /// </param>
     /// <param name="options">The consumer options, or null to use the defaults.</param>
     public static IServiceCollection AddWiberConsumer<T>(
@@ -43,14 +43,13 @@ public static class WiberConsumerExtensions
         TopicTypes types = FindTypes(services, nameof(AddWiberConsumer));
         types.AddConsumer(typeof(T), topic, options.DeadLetterTopic);
 
-        // Nullable reference types are erased at run time, so only a nullable value type shows that it accepts null.
-        bool receivesNull = options.ReceiveNull || Nullable.GetUnderlyingType(typeof(T)) is not null;
         AddService(services, _ => new ConsumerDescription(topic, group, options, _ =>
         {
-            var reader = new PayloadReader<T>(types.JsonOf<T>());
-            return message => reader.Read(message) is var value && (receivesNull || (value is not null && !message.IsPayloadNull))
-                ? (context, cancellationToken) => handle(value!, context, cancellationToken)
-                : null;
+            types.RequireUnambiguousTopic(typeof(T));
+
+            // The default of a value type would look like a message.
+            var reader = new PayloadReader<T>(types.JsonOf<T>(), receivesNull: options.ReceiveNull || !typeof(T).IsValueType);
+            return (context, cancellationToken) => handle(reader.Read(context.Message), context, cancellationToken);
         }));
 
         // Native programs cannot make one for a struct out of the general one.
@@ -60,9 +59,9 @@ public static class WiberConsumerExtensions
 
     /// <summary>
     /// Registers the handler of a job type in a declared queue. The handlers of a queue share one worker, which runs by the
-    /// queue's policy while the host runs. A job fails if no worker has a handler for its type, or if its payload does not fit
-    /// that type. To declare the queue, call <see cref="WiberBuilder.AddQueue"/>. To start jobs, inject
-    /// <see cref="IJobStarter"/>.
+    /// queue's policy while the host runs. A job fails if no worker has a handler of its type's name (see
+    /// <see cref="JobNameAttribute"/>), or if its payload does not fit that type. To declare the queue, call
+    /// <see cref="WiberBuilder.AddQueue"/>. To start jobs, inject <see cref="IJobStarter"/>.
     /// </summary>
     /// <typeparam name="T">The job type, which is deserialized from JSON. A string also receives plain text.</typeparam>
     /// <param name="services">The service collection, after a call to <see cref="WiberHostExtensions.AddWiber"/>.</param>
@@ -165,10 +164,6 @@ public static class WiberConsumerExtensions
         return services;
     }
 
-    /// <summary>
-    /// Unless the application declares the queue, its only handler also runs the jobs of another type whose payloads fit, because
-    /// an application of 0.6.0 can have different names for one type.
-    /// </summary>
     private static ConsumerDescription DescribeWorker(JobHandlers worker, TopicTypes types, IServiceProvider provider)
     {
         QueueDeclaration? declaration = provider.GetRequiredService<Declarations>().Queues.GetValueOrDefault(worker.Queue);
@@ -178,22 +173,24 @@ public static class WiberConsumerExtensions
             Ready = declaration?.Decided.Task ?? Task.CompletedTask,
         };
 
-        Func<Message, MessageHandler?> Bind(ILogger logger)
+        MessageHandler Bind(ILogger logger)
         {
-            var router = new JobRouter(worker.Bind(types, logger), types, acceptsOtherNames: declaration is null, logger);
+            var router = new JobRouter(worker.Bind(types));
             QueueSharing sharing = provider.GetRequiredService<QueueSharing>();
             sharing.Watch(worker.Queue);
             DeployTiming timing = provider.GetRequiredService<DeployTiming>();
             var unknown = new UnknownJobs(provider.GetRequiredService<WiberClient>(), worker.Queue, types, sharing, timing, logger);
             provider.GetRequiredService<ScheduleWatch>().AddWorker(worker.Queue, router);
-            return job => router.Find(job)?.Read(job) ?? (async (_, stop) =>
+            return (context, stop) => router.Find(context.Message)?.Handle(context, stop) ?? RejectAsync(context.Message, stop);
+
+            async Task RejectAsync(Message job, CancellationToken stop)
             {
                 MessageFailedException error = router.Reject(job);
                 if (!router.HasUnknownType(job) || !await unknown.TryPostponeAsync(job, error.Message, stop).ConfigureAwait(false))
                 {
                     throw error;
                 }
-            });
+            }
         }
     }
 
@@ -210,11 +207,8 @@ public static class WiberConsumerExtensions
 /// <param name="Topic">The topic.</param>
 /// <param name="Group">The group or queue.</param>
 /// <param name="Options">The options.</param>
-/// <param name="Bind">
-/// Returns the function that reads a message for its handler. That returns null to skip a null payload.
-/// </param>
-internal sealed record ConsumerDescription(
-    string Topic, string Group, WiberConsumerOptions Options, Func<ILogger, Func<Message, MessageHandler?>> Bind)
+/// <param name="Bind">Returns the handler. It throws to fail the start of the host.</param>
+internal sealed record ConsumerDescription(string Topic, string Group, WiberConsumerOptions Options, Func<ILogger, MessageHandler> Bind)
 {
     /// <summary>Whether the group must be a declared queue, which determines the topic.</summary>
     public bool IsDeclared { get; init; }

@@ -65,7 +65,8 @@ public sealed record WiberConsumerOptions
 
     /// <summary>
     /// Gets whether the handler receives a null payload, such as a Kafka tombstone, or JSON null, as the default value of its type. If
-    /// false, a consumer logs and skips such messages, and a worker fails such jobs, unless the type is a nullable value type.
+    /// false, a worker fails such a job, and a consumer of a value type such a message, unless the type is a nullable value type. A
+    /// consumer of a reference type always receives null.
     /// </summary>
     public bool ReceiveNull { get; init; }
 

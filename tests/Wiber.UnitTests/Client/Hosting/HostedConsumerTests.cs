@@ -25,21 +25,35 @@ public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleN
         _log.Dispose();
     }
 
-    [Theory]
-    [InlineData(false, "a,b")]
-    [InlineData(true, "a,,,b")]
-    public async Task A_null_payload_is_skipped_or_passed_to_the_handler(bool receiveNull, string expected)
+    [Fact]
+    public async Task A_tombstone_reaches_the_handler_as_null_and_an_unrelated_object_fails()
     {
-        string topic = $"nulls-{receiveNull}";
-        await SendAsync(topic, "\"a\"", null, "null", "\"b\"");
-        using IHost host = await StartAsync(services => services.AddWiberConsumer<string?>(
-            topic, topic, (value, _, _) => RecordAsync(value), new() { ReceiveNull = receiveNull }));
+        await SendAsync("nulls", """{"id":"a"}""", null, "null", """{"customer":"ana"}""", """{"id":"b"}""");
+        using IHost host = await StartAsync(services => services.AddWiberConsumer<Order?>(
+            "nulls", "nulls", (order, _, _) => RecordAsync(order is null ? "null" : order.Id), new() { Attempts = 1 }));
 
-        await WaitAsync(() => _handled.Contains("b"), "the message after the nulls");
+        await WaitAsync(() => _handled.Contains("b"), "the last message");
+        await host.StopAsync();
+
+        Assert.Equal("a,null,null,b", string.Join(",", _handled));
+        Assert.Single(_log.Entries, entry => entry.Text.Contains("dead-lettered", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(false, "7")]
+    [InlineData(true, "0,7")]
+    public async Task A_tombstone_is_not_read_as_zero_by_default(bool receiveNull, string expected)
+    {
+        string topic = $"zeros-{receiveNull}";
+        await SendAsync(topic, null, "7");
+        using IHost host = await StartAsync(services => services.AddWiberConsumer<int>(
+            topic, topic, (value, _, _) => RecordAsync($"{value}"), new() { ReceiveNull = receiveNull, Attempts = 1 }));
+
+        await WaitAsync(() => _handled.Contains("7"), "the last message");
         await host.StopAsync();
 
         Assert.Equal(expected, string.Join(",", _handled));
-        Assert.Equal(receiveNull ? 0 : 2, _log.Entries.Count(entry => entry.Text.Contains("ReceiveNull", StringComparison.Ordinal)));
+        Assert.Equal(!receiveNull, _log.Entries.Any(entry => entry.Text.Contains("dead-lettered", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -172,13 +186,13 @@ public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleN
     public async Task A_consumer_stops_receiving_while_the_host_waits_for_another_one()
     {
         await SendAsync("idle", "\"idle\"");
-        await SendAsync("busy", "\"busy\"");
+        await SendAsync("busy", "1");
         var finish = new TaskCompletionSource();
 
         // The host stops its services in reverse order.
         using IHost host = await StartAsync(services => services
             .AddWiberConsumer<string>("idle", "idle", (value, _, _) => RecordAsync(value))
-            .AddWiberConsumer<string>("busy", "busy", (value, _, _) => Task.WhenAll(RecordAsync(value), finish.Task)));
+            .AddWiberConsumer<int>("busy", "busy", (_, _, _) => Task.WhenAll(RecordAsync("busy"), finish.Task)));
         await WaitAsync(() => _handled.Count == 2, "both consumers");
 
         Task stopping = host.StopAsync();
@@ -194,14 +208,13 @@ public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleN
     }
 
     [Theory]
-    [InlineData("orders.dead orders", false, "orders", 1)]
-    [InlineData("parked orders", false, "orders", 1)]
-    [InlineData("eu us", false, "eu", 1)]
-    [InlineData("orders.dead", false, "orders.dead", 1)]
-    [InlineData("orders orders", false, "orders", 0)]
-    [InlineData("orders orders.dead", true, "orders.dead", 0)]
-    public void An_inferred_topic_avoids_dead_letters_and_a_doubtful_one_is_logged(
-        string consumed, bool isChosen, string topic, int warnings)
+    [InlineData("orders.dead orders", null, "orders")]
+    [InlineData("parked orders", null, "orders")]
+    [InlineData("orders orders", null, "orders")]
+    [InlineData("orders.dead", null, null)]
+    [InlineData("refunds orders", "orders", "orders")]
+    [InlineData("orders orders.dead", "orders.dead", "orders.dead")]
+    public void A_topic_is_inferred_only_from_consumers_of_other_messages_than_dead_letters(string consumed, string? chosen, string? topic)
     {
         IServiceCollection services = new ServiceCollection().AddLogging(logging => logging.AddProvider(_log)).AddSingleton(_client);
         WiberBuilder wiber = services.AddWiber().UseJson(JsonSerializerOptions.Web);
@@ -210,15 +223,32 @@ public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleN
             services.AddWiberConsumer<int>(each, "g", (_, _, _) => Task.CompletedTask, new() { DeadLetterTopic = "parked" });
         }
 
-        if (isChosen)
+        if (chosen is not null)
         {
-            wiber.AddTopic<int>(topic);
+            wiber.AddTopic<int>(chosen);
         }
 
         using ServiceProvider provider = services.BuildServiceProvider();
 
-        Assert.Equal(topic, provider.GetRequiredService<ITopic<int>>().Name);
-        Assert.Equal(warnings, _log.Entries.Count(entry => entry.Text.Contains("AddTopic", StringComparison.Ordinal)));
+        Assert.NotEmpty(provider.GetServices<IHostedService>());
+        if (topic is null)
+        {
+            Assert.Throws<InvalidOperationException>(provider.GetRequiredService<ITopic<int>>);
+        }
+        else
+        {
+            Assert.Equal(topic, provider.GetRequiredService<ITopic<int>>().Name);
+        }
+    }
+
+    [Fact]
+    public async Task A_type_that_is_consumed_from_two_topics_fails_the_start()
+    {
+        InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(() => StartAsync(services => services
+            .AddWiberConsumer<Order>("refunds", "g", (_, _, _) => Task.CompletedTask)
+            .AddWiberConsumer<Order>("orders", "g", (_, _, _) => Task.CompletedTask)));
+
+        Assert.Contains("AddTopic<Order>", error.Message, StringComparison.Ordinal);
     }
 
     private static Task WaitAsync(Func<bool> condition, string what) => ScriptedGroupNode.WaitAsync(condition, what);
@@ -249,6 +279,8 @@ public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleN
         await host.StartAsync();
         return host;
     }
+
+    private sealed record Order(string Id);
 
     private sealed class RecordedLog : ILoggerProvider, ILogger
     {

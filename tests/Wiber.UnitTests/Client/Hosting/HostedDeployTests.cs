@@ -4,11 +4,14 @@ using System.Text.Json.Serialization;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Hosting;
+using Wiber.Client.Testing;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Consuming;
 using Wiber.UnitTests.Client.Hosting.Version1;
 using Wiber.UnitTests.Client.Hosting.Version2;
 
@@ -103,7 +106,7 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
         await StartAsync(wiber => Declare(wiber));
         await Jobs.StartAsync(Queue, 0, id: "p");
         await Client.StartChildrenAsync(
-            Queue, $"{Queue}/p", [JobType.Of(typeof(Pay)).AddTo(OutgoingMessage.Text(earlier) with { Id = "c" })]);
+            Queue, $"{Queue}/p", [Typed<Pay>(earlier) with { Id = "c" }]);
 
         Exception? error = await Record.ExceptionAsync(
             () => Jobs.StartChildrenAsync(Queue, $"{Queue}/p", [new Pay("may", 900, [new(1)])], id: _ => "c"));
@@ -135,12 +138,11 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
     }
 
     [Fact]
-    public async Task A_property_that_the_sender_omitted_is_not_logged_as_missing()
+    public async Task A_parameter_that_the_type_omits_when_writing_may_be_missing()
     {
         await StartAsync(wiber => Declare(wiber).AddWiberWorker<Refund>(Queue, RecordAsync));
 
         Assert.Equal("done", (await WaitAsync(await Jobs.StartAsync(Queue, new Refund("may", 0)))).State);
-        Assert.False(HasLogged(" lacks "));
     }
 
     [Fact]
@@ -148,7 +150,7 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
     {
         await StartAsync(wiber => Declare(wiber));
         await Jobs.StartAsync(Queue, 0, id: "p");
-        await Client.StartChildrenAsync(Queue, $"{Queue}/p", [Released("Refund", """{"month":"may"}""") with { Id = "c" }]);
+        await Client.StartChildrenAsync(Queue, $"{Queue}/p", [Released(typeof(Refund).FullName!.Replace('+', '.'), """{"month":"may"}""") with { Id = "c" }]);
 
         await Assert.ThrowsAsync<WiberApiException>(
             () => Jobs.StartChildrenAsync(Queue, $"{Queue}/p", [new Refund("may", 5)], id: _ => "c"));
@@ -190,13 +192,28 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
         Assert.Equal(isLimitReached ? "dead" : "done", (await WaitAsync(job)).State);
     }
 
-    [Fact]
-    public async Task A_job_without_a_handler_ends_dead_even_if_it_returns_rarely()
+    [Theory]
+    [InlineData(4, false)]
+    [InlineData(11, true)]
+    public async Task The_grace_period_restarts_for_a_job_that_was_away(int minutesBetweenReturns, bool isPostponed)
     {
-        Timing = new() { SoleGrace = TimeSpan.FromMilliseconds(500), ForgetAfter = TimeSpan.Zero };
-        await StartVersionAsync(1);
+        var time = new SkippingClock();
+        await Client.CreateQueueAsync(Queue);
+        using var client = new WiberClient([Address], time.Options);
+        using var sharing = new QueueSharing(client, new());
+        var unknown = new UnknownJobs(client, Queue, new(), sharing, new(), NullLogger.Instance);
+        Message job = new FakeJob(Queue, "j").CreateContext().Message with
+        {
+            Headers = new Dictionary<string, string> { ["wiber-job-type"] = "Audit" },
+        };
 
-        Assert.Equal("dead", (await WaitAsync(await Jobs.StartAsync(Queue, new Audit("may")))).State);
+        for (int i = 0; i < 3; i++)
+        {
+            Assert.True(await unknown.TryPostponeAsync(job, "no handler", default));
+            time.Skip(TimeSpan.FromMinutes(minutesBetweenReturns));
+        }
+
+        Assert.Equal(isPostponed, await unknown.TryPostponeAsync(job, "no handler", default));
     }
 
     /// <summary>The short grace period is over from the start, and must not apply.</summary>
@@ -226,7 +243,7 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
 
         // A worker counts the others once a second, so it knows that it is alone when this job is due.
         await Jobs.StartAsync(Queue, new Refund("may", 1), delay: TimeSpan.FromSeconds(1.5));
-        await WaitForLogAsync("no handler for the job type HostedDeployTests.Refund");
+        await WaitForLogAsync("no handler for the job type Wiber.UnitTests.Client.Hosting.HostedDeployTests.Refund");
 
         Assert.Equal(0, (await Client.GetGroupAsync(Queue)).Jobs!.Dead);
     }
@@ -237,7 +254,7 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
         Timing = new() { SharedGrace = TimeSpan.FromMilliseconds(500) };
         await StartVersionAsync(1);
 
-        Assert.Equal("dead", (await RunAsync(JobType.Of(typeof(Audit)).AddTo("""{"month":"may"}"""))).State);
+        Assert.Equal("dead", (await RunAsync(Typed<Audit>("""{"month":"may"}"""))).State);
     }
 
     [Fact]
@@ -271,81 +288,9 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
     }
 
     [Fact]
-    public async Task The_only_handler_of_an_undeclared_queue_rejects_another_nested_type_of_its_name()
-    {
-        await Client.CreateQueueAsync(Queue, new() { Attempts = 1 });
-        await StartAsync(wiber => wiber.Services.AddWiberWorker<ShipOrder.Command>(Queue, RecordAsync));
-
-        Assert.Equal("dead", (await WaitAsync(await Jobs.StartAsync(Queue, new DeleteOrder.Command(7)))).State);
-        Assert.Empty(Handled);
-    }
-
-    [Theory]
-    [InlineData("Producer.Order", "Producer", """{"id":7,"note":"tea"}""", true)]
-    [InlineData("Producer.Order", "Producer", """{"id":7,"price":5}""", true)]
-    [InlineData("Order", "Producer", """{"id":7}""", true)]
-    [InlineData("Producer.Order", "Producer", """{"price":5}""", false)]
-    [InlineData("Producer.Order", null, """{"id":7,"note":"tea"}""", false)]
-    [InlineData("DeleteOrder.Command", "Producer", """{"id":7}""", false)]
-    public async Task A_job_of_another_service_reaches_the_nested_copy_of_its_type(
-        string type, string? otherAssembly, string payload, bool isCopy)
-    {
-        Timing = new() { SharedGrace = TimeSpan.Zero };
-        await StartAsync(wiber => Declare(wiber)
-            .AddWiberWorker<Consumer.Order>(Queue, RecordAsync).AddWiberWorker<ShipOrder.Command>(Queue, RecordAsync));
-        var origin = new TypeOrigin(type.Replace('.', '+'), otherAssembly ?? typeof(Bill).Assembly.GetName().Name!);
-        var sent = new JobType(type.Split('.')[^1], [type], origin);
-
-        QueueJob job = await RunAsync(sent.AddTo(payload));
-
-        Assert.Equal((isCopy ? "done" : "dead", isCopy ? 1 : 0), (job.State, Handled.Count));
-        Assert.True(isCopy
-            ? HasLogged("probably this service's copy")
-            : job.LastError!.Contains($"[FormerJobName(\"{type}\")]", StringComparison.Ordinal) != sent.HasRoleName);
-    }
-
-    [Fact]
-    public async Task Jobs_of_release_0_7_reach_nested_and_renamed_types()
-    {
-        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Bill>(Queue, RecordAsync)
-            .AddWiberWorker<CreateOrder.Command>(Queue, RecordAsync).AddWiberWorker<DeleteOrder.Command>(Queue, RecordAsync));
-
-        await RunAsync(Released("Invoice", """{"number":1}"""));
-        await RunAsync(Released("Invoice", """{"number":2}"""));
-        await RunAsync(Released("Command", """{"id":3,"name":"tea"}"""));
-
-        // This can also be a creation from before that type had a name.
-        QueueJob ambiguous = await RunAsync(Released("Command", """{"id":4}"""));
-
-        Assert.Equal([new Bill(1), new Bill(2), new CreateOrder.Command(3, "tea")], Handled);
-        Assert.Contains("the ambiguous type Command", ambiguous.LastError, StringComparison.Ordinal);
-        Assert.Equal((1, 1), (CountLogged("lacks Bill.currency"), CountLogged(" lacks ")));
-    }
-
-    [Theory]
-    [InlineData(typeof(DeleteOrder.Command), "Command")]
-    [InlineData(typeof(DeleteOrder.Command[]), "Command[]")]
-    [InlineData(typeof(Dictionary<string, DeleteOrder.Command>), "Dictionary<String,Command>")]
-    [InlineData(typeof(List<int>[]), "List`1[]")]
-    [InlineData(typeof(Bill), "Invoice")]
-    [InlineData(typeof(List<Bill>), "List<Invoice>")]
-    public void A_job_has_the_name_that_a_worker_of_release_0_7_expects(Type type, string name) =>
-        Assert.Equal(name, JobType.Of(type).AddTo("x").Headers!["wiber-job-type"]);
-
-    [Fact]
     public void A_former_name_cannot_have_another_handler() => Assert.Throws<InvalidOperationException>(
         () => new ServiceCollection().AddWiber().Services.AddWiberWorker<Invoice>("q", RecordAsync)
             .AddWiberWorker<Bill>("q", RecordAsync));
-
-    [Fact]
-    public async Task An_ignored_property_does_not_make_a_payload_incomplete()
-    {
-        await Client.CreateQueueAsync(Queue, new() { Attempts = 1 });
-        await StartAsync(wiber => wiber.Services.AddWiberWorker<Cached>(Queue, RecordAsync));
-
-        Assert.Equal("done", (await WaitAsync(await Jobs.StartAsync(Queue, new Invoice(1)))).State);
-        Assert.False(HasLogged(" lacks "));
-    }
 
     [Theory]
     [InlineData(true)]
@@ -402,12 +347,15 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
         types.Add(options.GetTypeInfo);
 
         OutgoingMessage job = JobPayload.Write(
-            new(new Due(new(2026, 3, 4), TimeSpan.FromDays(2), new(2026, 3, 4), new(8, 30))), types.JsonOf<Due>(), _ => { });
+            new(new Due(new(2026, 3, 4), TimeSpan.FromDays(2), new(2026, 3, 4), new(8, 30))), types.JsonOf<Due>());
 
         Assert.Equal(
             $$"""{{{(isDeclared ? "\"At\":\"DateTime\"," : "")}}"Day":"DateOnly","Time":"TimeOnly","Within":"TimeSpan"}""",
             job.Headers!["wiber-types"]);
     }
+
+    private static OutgoingMessage Typed<T>(string payload) =>
+        TypeHeaders.Of(typeof(T)).AddTo(JobType.Of(typeof(T)).AddTo(payload), JobType.Of(typeof(T)));
 
     private static OutgoingMessage Released(string type, string payload) =>
         OutgoingMessage.Text(payload) with { Headers = new Dictionary<string, string> { ["wiber-job-type"] = type } };
@@ -454,12 +402,6 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
     private sealed record Refund(
         string Month, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] int Amount);
 
-    private sealed record Cached(int Number)
-    {
-        [JsonIgnore]
-        public string? Text { get; init; }
-    }
-
     private sealed record Due(DateTime At, TimeSpan Within, DateOnly Day, TimeOnly Time);
 
     private sealed class DateFormat(string format) : JsonConverter<DateTime>
@@ -471,19 +413,9 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
             writer.WriteStringValue(value.ToString(format, provider: null));
     }
 
-    private static class Consumer
-    {
-        public sealed record Order(int Id, string? Note);
-    }
-
     private static class CreateOrder
     {
         public sealed record Command(int Id, string Name);
-    }
-
-    private static class ShipOrder
-    {
-        public sealed record Command(int Id);
     }
 
     private static class DeleteOrder

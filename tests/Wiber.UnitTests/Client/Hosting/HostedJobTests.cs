@@ -14,6 +14,8 @@ namespace Wiber.UnitTests.Client.Hosting;
 /// <summary>Typed jobs, results and declarations of a host, with an in-process node.</summary>
 public sealed class HostedJobTests(SingleNode node) : HostedJobBench(node)
 {
+    private const string Prefix = "Wiber.UnitTests.Client.Hosting.HostedJobTests.";
+
     [Fact]
     public async Task Each_type_of_a_shared_queue_reaches_its_own_handler_even_with_the_same_properties()
     {
@@ -27,33 +29,30 @@ public sealed class HostedJobTests(SingleNode node) : HostedJobBench(node)
 
         Assert.Equal([new Refund(1), new Invoice(2)], Handled);
         Assert.Contains(
-            "no handler for the job type HostedJobTests.Cleanup, only for HostedJobTests.Invoice, HostedJobTests.Refund",
+            $"no handler for the job type {Prefix}Cleanup, only for {Prefix}Invoice, {Prefix}Refund",
             unknown.LastError,
             StringComparison.Ordinal);
         Assert.Contains("wiber-job-type", ambiguous.LastError, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_job_without_a_type_reaches_the_one_handler_that_has_its_properties()
+    public async Task A_job_without_a_type_fails_if_there_are_several_handlers()
     {
         await StartAsync(
             wiber => Declare(wiber).AddWiberWorker<Invoice>(Queue, RecordAsync).AddWiberWorker<Cleanup>(Queue, RecordAsync));
 
-        await RunAsync("""{"Folder":"tmp","OlderThanDays":3}""");
+        QueueJob job = await RunAsync("""{"Folder":"tmp","OlderThanDays":3}""");
 
-        Assert.Equal([new Cleanup("tmp", 3)], Handled);
+        Assert.Equal(("dead", 0), (job.State, Handled.Count));
     }
 
     [Theory]
-    [InlineData("""{"folder":"tmp"}""", null)]
     [InlineData("""{"folder":"tmp","olderThanDays":1,"added":2}""", null)]
-    [InlineData("""{"number":1}""", "none of the properties folder, olderThanDays")]
-    [InlineData("{}", "none of the properties")]
-    [InlineData("""{"folder":"tmp","older_than_days":1}""", "\"older_than_days\" instead of \"olderThanDays\"")]
-    [InlineData("""{"foldr":"tmp","olderThanDays":1}""", "\"foldr\" instead of \"folder\"")]
+    [InlineData("""{"folder":"tmp"}""", "'olderThanDays'")]
+    [InlineData("{}", "'folder'")]
     [InlineData("""{"folder":1}""", "$.folder")]
     [InlineData("null", "ReceiveNull")]
-    [InlineData("intro.mp4", "does not fit the job type HostedJobTests.Cleanup")]
+    [InlineData("intro.mp4", "does not fit the type")]
     public async Task The_only_handler_gets_a_payload_that_fits(string payload, string? error)
     {
         await StartAsync(wiber => Declare(wiber).AddWiberWorker<Cleanup>(Queue, RecordAsync));
@@ -65,16 +64,16 @@ public sealed class HostedJobTests(SingleNode node) : HostedJobBench(node)
     }
 
     [Theory]
-    [InlineData(true, "dead")]
-    [InlineData(false, "done")]
-    public async Task Another_type_with_the_same_properties_runs_only_in_a_host_without_declarations(bool declares, string state)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Another_type_with_the_same_properties_does_not_run_in_the_only_handler(bool declares)
     {
         await Client.CreateQueueAsync(Queue, new() { Attempts = 1 });
         await StartAsync(wiber => (declares ? Declare(wiber) : wiber.Services).AddWiberWorker<Invoice>(Queue, RecordAsync));
 
-        Assert.Equal(state, (await WaitAsync(await Jobs.StartAsync(Queue, new Refund(1)))).State);
-        Assert.Equal("dead", (await WaitAsync(await Jobs.StartAsync(Queue, new Cleanup("tmp", 1)))).State);
-        Assert.Equal(!declares, HasLogged("type HostedJobTests.Refund runs in the handler of HostedJobTests.Invoice"));
+        Assert.Equal("dead", (await WaitAsync(await Jobs.StartAsync(Queue, new Refund(1)))).State);
+        Assert.Equal("done", (await WaitAsync(await Jobs.StartAsync(Queue, new { Number = 2 }))).State);
+        Assert.Equal([new Invoice(2)], Handled);
     }
 
     [Fact]
@@ -177,6 +176,24 @@ public sealed class HostedJobTests(SingleNode node) : HostedJobBench(node)
     }
 
     [Fact]
+    public async Task A_result_of_another_type_is_not_read_with_default_values()
+    {
+        await StartAsync(wiber => Declare(wiber).AddWiberWorkerWithResult<Invoice, Invoice>(Queue, (job, _, _) => Task.FromResult(job)));
+        await WaitAsync(await Jobs.StartAsync(Queue, new Invoice(1), id: "one"));
+
+        await Assert.ThrowsAsync<System.Text.Json.JsonException>(() => Jobs.GetResultAsync<Cleanup>(Queue, "one"));
+    }
+
+    [Fact]
+    public async Task A_job_whose_types_cannot_be_described_is_not_started()
+    {
+        await StartAsync(wiber => Declare(wiber));
+
+        await Assert.ThrowsAsync<ArgumentException>(
+            () => Jobs.StartAsync(Queue, Enumerable.Range(0, 5_000).ToDictionary(i => $"customer-{i}", _ => DateTime.UnixEpoch)));
+    }
+
+    [Fact]
     public async Task A_dead_job_has_the_innermost_message_and_its_record_has_every_stack_trace()
     {
         static void Save() => throw new IOException("UNIQUE constraint failed");
@@ -194,7 +211,7 @@ public sealed class HostedJobTests(SingleNode node) : HostedJobBench(node)
             "InvalidOperationException: See the inner exception. ---> IOException: UNIQUE constraint failed",
             (await WaitAsync(job)).LastError,
             StringComparison.Ordinal);
-        Assert.Matches("(?s)xSystem.InvalidOperationException.*between.*UNIQUE.* at .*Save",
+        Assert.Matches("(?s)x\n?System.InvalidOperationException.*between.*UNIQUE.* at .*Save",
             (await job.GetOutputAsync())!.GetText()[^5_000..]);
     }
 

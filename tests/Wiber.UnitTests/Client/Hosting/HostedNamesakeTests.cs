@@ -34,7 +34,7 @@ public sealed class HostedNamesakeTests(SingleNode node) : HostedJobBench(node)
                     await Client.StartInRunAsync(
                         Queue,
                         new(parent, areFollowUps),
-                        [new(new JobType("Bill", ["Bill"], null).AddTo("""{"number":7}"""), _ => true)],
+                        [new(new TypeHeaders("Bill", "Bill", "Bill, App").AddTo("""{"number":7}""", new(["Bill"])), _ => true)],
                         default);
                     return;
                 }
@@ -66,7 +66,9 @@ public sealed class HostedNamesakeTests(SingleNode node) : HostedJobBench(node)
         Task Start<T>(T job, string id) => Jobs.StartChildrenAsync(Queue, $"{Queue}/p", [job], id: _ => id);
         await Start(new Version1.Invoice(7), "c");
         await Start(new Version1.Command(7), "d");
+        await Start(new Version1.Sync(7), "e");
 
+        await Assert.ThrowsAsync<WiberApiException>(() => Start(new Version2.Sync(7), "e"));
         await Assert.ThrowsAsync<WiberApiException>(() => Start(new Gift(7), "c"));
         await Assert.ThrowsAsync<WiberApiException>(() => Start(new Version2.Command(7), "d"));
     }
@@ -99,44 +101,17 @@ public sealed class HostedNamesakeTests(SingleNode node) : HostedJobBench(node)
         Assert.Contains("Version2.Sync", started.LastError, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("Wiber.UnitTests.Client.Hosting.Version2.Sync, Wiber.UnitTests", """{"id":7}""", false)]
-    [InlineData("Before.The.Move.Sync, Wiber.UnitTests", """{"id":7}""", true)]
-    [InlineData("Producer.Sync, Producer", """{"id":7,"note":"tea"}""", true)]
-    [InlineData("Producer.Sync, Producer", """{"note":"tea"}""", false)]
-    public async Task A_moved_or_copied_type_runs_with_a_warning_if_its_payload_fits(string origin, string payload, bool runs)
-    {
-        Timing = new() { SharedGrace = TimeSpan.Zero };
-        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Version1.Sync>(Queue, RecordAsync));
-
-        QueueJob job = await RunAsync(new JobType("Sync", ["Sync"], TypeOrigin.Parse(origin)).AddTo(payload));
-
-        Assert.Equal((runs ? "done" : "dead", runs), (job.State, HasLogged("probably this service's copy")));
-    }
-
-    [Theory]
-    [InlineData("Producer.Jobs.Command, Producer", "done")]
-    [InlineData("Producer.Jobs+Command, Producer", "dead")]
-    [InlineData("Newer.Jobs.Command, Wiber.UnitTests", "dead")]
-    public async Task A_type_with_the_name_of_a_role_has_a_copy_only_at_the_top_level_of_another_program(string origin, string state)
-    {
-        Timing = new() { SharedGrace = TimeSpan.Zero };
-        await StartAsync(wiber => Declare(wiber).AddWiberWorker<Version1.Command>(Queue, RecordAsync));
-
-        QueueJob job = await RunAsync(new JobType("Command", ["Jobs.Command"], TypeOrigin.Parse(origin)).AddTo("""{"id":7}"""));
-
-        Assert.Equal(state, job.State);
-    }
-
     [Fact]
-    public async Task Each_namespace_can_have_its_command()
+    public async Task Each_namespace_can_have_a_type_of_one_name()
     {
         await StartAsync(wiber => Declare(wiber)
-            .AddWiberWorker<Version1.Command>(Queue, RecordAsync).AddWiberWorker<Version2.Command>(Queue, RecordAsync));
+            .AddWiberWorker<Version1.Command>(Queue, RecordAsync).AddWiberWorker<Version2.Command>(Queue, RecordAsync)
+            .AddWiberWorker<Version1.Sync>(Queue, RecordAsync).AddWiberWorker<Version2.Sync>(Queue, RecordAsync));
 
         await WaitAsync(await Jobs.StartAsync(Queue, new Version2.Command(7)));
+        await WaitAsync(await Jobs.StartAsync(Queue, new Version2.Sync(7)));
 
-        Assert.Equal([new Version2.Command(7)], Handled);
+        Assert.Equal([new Version2.Command(7), new Version2.Sync(7)], Handled);
     }
 
     [Fact]
