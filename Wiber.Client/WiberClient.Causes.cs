@@ -9,8 +9,6 @@ namespace Wiber.Client;
 
 public sealed partial class WiberClient
 {
-    private const int CausesMax = 10_000;
-
     /// <summary>
     /// Counts dead and retrying jobs by the cause of their last error. It takes a request for every 25,000 jobs.
     /// </summary>
@@ -21,8 +19,8 @@ public sealed partial class WiberClient
     public async Task<JobCauseList> GetJobCausesAsync(
         string? queue, JobFilter filter = default, CancellationToken cancellationToken = default)
     {
-        var causes = new Dictionary<(string Queue, string Id), JobCause>();
-        (long count, long asOf, string? next, string? warning) = (0, 0, null, null);
+        var counter = new CauseCounter();
+        (long asOf, string? next, string? warning) = (0, null, null);
         do
         {
             JobCauseList page = await ReadAcrossQueuesAsync(
@@ -32,21 +30,15 @@ public sealed partial class WiberClient
             foreach (JobCause cause in page.Causes)
             {
                 asOf = Math.Max(asOf, cause.AsOf);
-                if (causes.TryGetValue((cause.Queue, cause.Id), out JobCause? known) || causes.Count < CausesMax)
-                {
-                    causes[(cause.Queue, cause.Id)] = known?.Add(cause) ?? cause;
-                }
+                counter.Add(cause);
             }
 
             warning ??= page.Warning;
-            (count, next, filter) = (count + page.Count, page.Next, filter with { Run = page.Run ?? filter.Run });
+            (next, filter) = (page.Next, filter with { Run = page.Run ?? filter.Run });
         }
-        while (next is not null);
+        while (next is not null || counter.TryBeginSecondPass());
 
-        return new JobCauseList
-        {
-            Causes = JobCause.Sort(causes.Values), Count = count, Filter = filter with { AsOf = asOf }, Warning = warning,
-        };
+        return new JobCauseList { Causes = counter.List(), Count = counter.JobCount, Filter = filter with { AsOf = asOf }, Warning = warning };
     }
 
     /// <summary>

@@ -53,13 +53,14 @@ public sealed partial class WiberClient
                 Job = job.ToRange(),
                 Payload = stored.GetStoredPayload(),
                 ContentType = stored.ContentType,
+                StandardError = stored.FindHeader(JobOutput.StandardErrorHeader),
                 Truncated = stored.FindHeader(JobOutput.TruncatedHeader) is not null,
                 Attempt = attempt,
             }
             : null;
     }
 
-    /// <summary>A node of 0.5.0 rejects a batch, but accepts a single output without its attempt.</summary>
+    /// <summary>During an upgrade, an older node rejects newer fields, but accepts a single output without them.</summary>
     internal async Task<LeaseResponse> StoreOutputsAsync(
         string queue, string member, LeaseRequest request, JobOutput[] outputs, CancellationToken cancellationToken)
     {

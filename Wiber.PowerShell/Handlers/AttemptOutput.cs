@@ -138,10 +138,7 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
         string[]? tags = null)
     {
         // The script block may change the object later.
-        if (_kept is { AcceptsRecords: true })
-        {
-            _kept.AddRecord(new OutputRecord(kind, value, tags).Serialize());
-        }
+        _kept?.AddRecord(new OutputRecord(kind, value, tags).Serialize());
 
         if (value is null)
         {

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Management.Automation;
+using System.Net;
 
 namespace Wiber.PowerShell.Handlers;
 
@@ -19,10 +20,10 @@ internal static class ObjectText
 
     /// <summary>
     /// Lists the properties of a .NET object whose text is only its type name. Getters can block, or return secrets, so this is
-    /// only for kept output, which has the properties anyway.
+    /// only for kept output, which has the properties anyway, except for the password of a credential.
     /// </summary>
     public static string Expand(object written, string text) =>
-        text == PSObject.AsPSObject(written).BaseObject.GetType().ToString()
+        PSObject.AsPSObject(written).BaseObject is not NetworkCredential and var value && text == value.GetType().ToString()
             ? Describe(written, depth: 0, callsGetters: true)
             : text;
 

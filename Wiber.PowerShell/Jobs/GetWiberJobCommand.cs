@@ -112,7 +112,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
     public string? Cause { get; set; }
 
     /// <summary>
-    /// Counts the dead and retrying jobs by cause: errors that differ only in numbers, IDs, paths and quoted text. Pipe a cause to
+    /// Counts the dead and retrying jobs by cause: errors that differ only in times and the job's own values. Pipe a cause to
     /// Get-WiberJob, Restart-WiberJob or Stop-WiberJob to select the jobs that were counted.
     /// </summary>
     [Parameter(ParameterSetName = ByFilter)]

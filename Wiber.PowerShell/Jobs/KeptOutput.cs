@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.IO.Compression;
 using System.Text;
-using System.Text.Unicode;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
@@ -10,33 +9,37 @@ namespace Wiber.PowerShell.Jobs;
 
 /// <summary>
 /// The payload that -KeepOutput stores: the text, followed by each <see cref="OutputRecord"/>. Records are compressed only when they
-/// would not fit otherwise, which keeps short jobs fast and their objects readable by 0.5.0. Thread-safe.
+/// would not fit otherwise, which keeps short jobs fast and their objects readable by 0.5.0. Of output that is still too large, the
+/// start and the end remain. Thread-safe.
 /// </summary>
 internal sealed class KeptOutput
 {
     /// <summary>The limit of all records before compression.</summary>
     public const int ExpandedBytesMax = 32 * 1024 * 1024;
 
+    /// <summary>The space that the first records leave for the last ones, and that all records leave for the text.</summary>
+    private const int ReservedBytes = 32 * 1024;
+
     private const char Separator = '\0';
     private const char Compressed = 'Z';
 
     private readonly object _gate = new();
-    private readonly ArrayBufferWriter<byte> _text = new();
+    private readonly OutputBuffer _text = new(JobOutput.BytesMax);
     private readonly ArrayBufferWriter<byte> _chunks = new();
     private readonly ArrayBufferWriter<byte> _records = new();
+    private readonly Queue<byte[]> _last = new();
     private long _expandedBytes;
+    private int _lastBytes;
+    private bool _isStartFull;
+    private bool _isTruncated;
 
-    public bool AcceptsText { get; private set; } = true;
-
-    public bool AcceptsRecords { get; private set; } = true;
-
-    /// <summary>Receives the text until the limit is exceeded, for a copy in another process.</summary>
+    /// <summary>Receives the text, for a copy in another process.</summary>
     public Action<string>? OnText { get; init; }
 
     /// <summary>Receives each record.</summary>
     public Action<string>? OnRecord { get; init; }
 
-    private int FreeBytes => JobOutput.BytesMax - _text.WrittenCount - _chunks.WrittenCount - _records.WrittenCount;
+    private int FreeBytes => JobOutput.BytesMax - (2 * ReservedBytes) - _chunks.WrittenCount - _records.WrittenCount;
 
     /// <exception cref="InvalidDataException">A chunk is corrupt, or exceeds <see cref="ExpandedBytesMax"/>.</exception>
     /// <exception cref="FormatException">A chunk is not base64.</exception>
@@ -49,17 +52,10 @@ internal sealed class KeptOutput
     public void AddText(string text)
     {
         text = PlainText.Of(text).Replace(Separator, ' ');
-        int length = Encoding.UTF8.GetByteCount(text);
         lock (_gate)
         {
-            if (AcceptsText)
-            {
-                OnText?.Invoke(text);
-                AcceptsText = length <= FreeBytes || (TryCompress([]) && length <= FreeBytes);
-                length = Math.Min(length, FreeBytes);
-                Utf8.FromUtf16(text, _text.GetSpan(length)[..length], out _, out int written);
-                _text.Advance(written);
-            }
+            OnText?.Invoke(text);
+            _text.Add(text);
         }
     }
 
@@ -69,14 +65,21 @@ internal sealed class KeptOutput
         lock (_gate)
         {
             OnRecord?.Invoke(record);
-            AcceptsRecords &= (_expandedBytes += bytes.Length) <= ExpandedBytesMax;
-            if (AcceptsRecords && bytes.Length <= FreeBytes)
+            _isStartFull |= (_expandedBytes += bytes.Length) > ExpandedBytesMax;
+            if (!_isStartFull && bytes.Length <= FreeBytes)
             {
                 _records.Write(bytes);
             }
-            else
+            else if (_isStartFull || !TryCompress(bytes))
             {
-                AcceptsRecords = AcceptsRecords && TryCompress(bytes);
+                _isStartFull = true;
+                _last.Enqueue(bytes);
+                _lastBytes += bytes.Length;
+                while (_lastBytes > FreeBytes + ReservedBytes)
+                {
+                    _isTruncated = true;
+                    _lastBytes -= _last.Dequeue().Length;
+                }
             }
         }
     }
@@ -85,9 +88,15 @@ internal sealed class KeptOutput
     {
         lock (_gate)
         {
-            byte[] payload = [.. _text.WrittenSpan, .. _chunks.WrittenSpan, .. _records.WrittenSpan];
+            if (_text.Length + _lastBytes > FreeBytes + (2 * ReservedBytes))
+            {
+                TryCompress([]);
+            }
+
+            byte[] records = [.. _chunks.WrittenSpan, .. _records.WrittenSpan, .. _last.SelectMany(record => record)];
+            (byte[] text, bool isTextTruncated) = _text.Read(reservedBytes: records.Length);
             string type = _chunks.WrittenCount == 0 ? JobOutput.PowerShellType : JobOutput.CompressedPowerShellType;
-            job.SetOutput(OutgoingMessage.Binary(payload, type), isTruncated: !AcceptsText || !AcceptsRecords);
+            job.SetOutput(OutgoingMessage.Binary((byte[])[.. text, .. records], type), _isTruncated || isTextTruncated);
         }
     }
 

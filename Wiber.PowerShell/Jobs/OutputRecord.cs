@@ -1,5 +1,6 @@
 using System.Management.Automation;
 using System.Text;
+using System.Text.RegularExpressions;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Handlers;
 using Wiber.PowerShell.Parameters;
@@ -23,7 +24,7 @@ internal enum OutputKind
 
 /// <summary>One value that a script block wrote. It is stored as the character of its stream, followed by CLIXML.</summary>
 /// <remarks>The tags of an information record follow in base64, in an XML comment that readers of 0.6.0 ignore.</remarks>
-internal readonly record struct OutputRecord(OutputKind Kind, object? Value, string[]? Tags = null)
+internal readonly partial record struct OutputRecord(OutputKind Kind, object? Value, string[]? Tags = null)
 {
     private const string TagsStart = "<!--";
     private const string TagsEnd = "-->";
@@ -115,11 +116,15 @@ internal readonly record struct OutputRecord(OutputKind Kind, object? Value, str
     {
         try
         {
-            return PSSerializer.Serialize(value);
+            return Secret().Replace(PSSerializer.Serialize(value), "<S${name}>System.Security.SecureString</S>");
         }
         catch (Exception error) when (error is not PipelineStoppedException)
         {
             return null;
         }
     }
+
+    /// <summary>A secure string in CLIXML, which only Windows encrypts, or its plain copy in a NetworkCredential.</summary>
+    [GeneratedRegex("""<SS(?<name> N="[^"]*")?>[^<]*</SS>|<S(?<name> N="Password")>[^<]*</S>(?=\s*<SS N="SecurePassword")""")]
+    private static partial Regex Secret();
 }

@@ -158,6 +158,11 @@ public sealed class ReceiveWiberJobCommand : JobCommand
             Fail(Incomplete, $"cannot deserialize the output of job {job.Job}: {error.Message}");
         }
 
+        if (output.StandardError is { } notes && !Follow)
+        {
+            new OutputRecord(OutputKind.Host, notes.TrimEnd()).Replay(job, this);
+        }
+
         if (output.Truncated)
         {
             Fail(Incomplete, $"the output of job {job.Job} is truncated; {JobOutput.Limits}");
@@ -173,7 +178,7 @@ public sealed class ReceiveWiberJobCommand : JobCommand
             Tell(new CommandException(failure, message, innerException: inner), failure, job);
     }
 
-    /// <summary>On Windows, only the worker's account can read a SecureString. The other records are still readable.</summary>
+    /// <summary>Workers of 0.8.0 store secure strings, which on Windows only their account can read. The other records stay readable.</summary>
     private OutputRecord? ParseOrReport(string stored, WiberJob job)
     {
         try

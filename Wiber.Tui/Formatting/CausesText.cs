@@ -9,6 +9,9 @@ internal static class CausesText
     /// <summary>A narrower terminal omits the first time and the example, so that each cause stands beside its count.</summary>
     private const int DetailsWidthMin = 120;
 
+    /// <summary>The reason can be in the middle of a response body.</summary>
+    private const int TextCharsMax = 600;
+
     /// <summary>Returns a table with the columns that fit a terminal, or else with all.</summary>
     public static IEnumerable<string> ToTable(IReadOnlyList<JobCause> causes, Palette palette, bool needsQueue)
     {
@@ -43,7 +46,7 @@ internal static class CausesText
     public static IEnumerable<string> Describe(IReadOnlyList<JobCause> causes)
     {
         ILookup<(string, string), JobCause> alike = causes.ToLookup(cause => (cause.Queue, cause.Text));
-        return causes.Select(cause => JobError.Summarize(cause.Text)
+        return causes.Select(cause => JobError.Summarize(cause.Text, TextCharsMax)
             + (cause.Location is { } location && alike[(cause.Queue, cause.Text)].Skip(1).Any() ? $" ({location})" : ""));
     }
 }

@@ -26,7 +26,7 @@ internal sealed class AttemptOutput : IDisposable
     /// <param name="program">The program.</param>
     /// <param name="streams">The worker's streams.</param>
     /// <param name="job">The job, or null in a consumer group.</param>
-    /// <param name="captured">Receives the standard output, unless it is null.</param>
+    /// <param name="captured">Receives both streams, unless it is null.</param>
     /// <param name="isShown">Whether the standard output also goes to the worker's.</param>
     public AttemptOutput(RunningProgram program, WorkerStreams streams, IRunningJob? job, CapturedOutput? captured, bool isShown)
     {
@@ -86,6 +86,7 @@ internal sealed class AttemptOutput : IDisposable
     private void ReceiveError(ReadOnlySpan<char> text)
     {
         _errorEnd.Add(text);
+        _captured?.AddError(text);
         Print(text, isError: true);
         _streams.WriteError(text);
     }

@@ -1,25 +1,34 @@
+using System.Text;
 using System.Text.Unicode;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Messages;
+using Wiber.Client.Text;
 
 namespace Wiber.Tui.Handlers;
 
-/// <summary>Keeps the start of a program's standard output: slightly more than a message may contain.</summary>
+/// <summary>Keeps a program's two streams apart, for its reply and its job's record.</summary>
 internal sealed class CapturedOutput
 {
-    private readonly List<byte> _kept = [];
+    private readonly OutputBuffer _output = new(MessageBatchLimits.PayloadBytesMax);
+    private readonly OutputBuffer _error = new(JobOutput.StandardErrorBytesMax);
+    private long _outputBytes;
+    private long _errorChars;
+
+    /// <summary>Whether one stream could push the other out of a record that interleaves them.</summary>
+    public bool IsLarge => _outputBytes + _errorChars > JobOutput.BytesMax;
 
     public void Add(ReadOnlySpan<byte> bytes)
     {
-        lock (_kept)
-        {
-            if (_kept.Count <= MessageBatchLimits.PayloadBytesMax)
-            {
-                _kept.AddRange(bytes);
-            }
-        }
+        _outputBytes += bytes.Length;
+        _output.Add(bytes);
+    }
+
+    public void AddError(ReadOnlySpan<char> text)
+    {
+        _errorChars += text.Length;
+        _error.Add(text);
     }
 
     /// <exception cref="MessageFailedException">The output is incomplete or too large.</exception>
@@ -27,25 +36,21 @@ internal sealed class CapturedOutput
         !isComplete ? throw new MessageFailedException(
             "cannot read the reply: the program exited, but its standard output is still open, "
             + "probably in a child process; redirect that process's output, or wait for it")
-        : _kept.Count > MessageBatchLimits.PayloadBytesMax ? throw new MessageFailedException(
+        : _outputBytes > MessageBatchLimits.PayloadBytesMax ? throw new MessageFailedException(
             $"the program's standard output exceeds the maximum reply size of {MessageBatchLimits.PayloadBytesMax} bytes"
             + "; write a smaller reply")
-        : [.. _kept];
+        : _output.Read().Bytes;
 
-    /// <summary>Stores as much as is read and fits, because the job has succeeded anyway.</summary>
+    /// <summary>Stores as much as is read and fits, because the program has run anyway.</summary>
     public void Keep(IRunningJob job, bool isComplete)
     {
-        bool isTruncated = !isComplete;
-        byte[] bytes;
-        lock (_kept)
+        (byte[] bytes, bool isTruncated) = _output.Read(reservedBytes: MessageBatchLimits.PayloadBytesMax - JobOutput.BytesMax);
+        OutgoingMessage output = Utf8.IsValid(bytes) ? new() { Payload = bytes } : OutgoingMessage.Binary(bytes);
+        if (PlainText.Of(Encoding.UTF8.GetString(_error.Read().Bytes)) is [_, ..] error)
         {
-            isTruncated |= _kept.Count > JobOutput.BytesMax;
-            bytes = [.. _kept.Take(JobOutput.BytesMax)];
+            output = output with { Headers = new Dictionary<string, string> { [JobOutput.StandardErrorHeader] = error } };
         }
 
-        // Text that is cut within a character would count as binary.
-        int length = Enumerable.Range(0, isTruncated ? 4 : 1).Select(cut => bytes.Length - cut)
-            .FirstOrDefault(end => end >= 0 && Utf8.IsValid(bytes.AsSpan(0, end)), -1);
-        job.SetOutput(length < 0 ? OutgoingMessage.Binary(bytes) : new() { Payload = bytes.AsMemory(0, length) }, isTruncated);
+        job.SetOutput(output, isTruncated || !isComplete);
     }
 }

@@ -71,6 +71,10 @@ internal sealed class MessageProgram(
 
         int exitCode = await program.Exit;
         await output.DrainAsync(cancellationToken);
+        if (captured.IsLarge && message.Job is { KeepsOutput: true } job)
+        {
+            captured.Keep(job, output.IsComplete);
+        }
 
         // After SIGINT or SIGTERM, many programs exit with 0 without having finished their work, or blame the job for the failure.
         bool isSignaled = Signals?.WasSignaledSince(mark) == true;

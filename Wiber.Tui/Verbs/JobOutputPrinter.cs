@@ -25,7 +25,7 @@ internal static class JobOutputPrinter
         {
             context.Output.Write(
                 context.IsJson ? JsonLine.Of(output) + "\n"
-                : isTerminal ? string.Concat(SplitLines(output).Select(line => TerminalText.Escape(line) + "\n"))
+                : isTerminal ? string.Concat(output.GetLines().Select(line => TerminalText.Escape(line) + "\n"))
                 : output.GetText());
 
             // A warning, or the bytes of the next job, must not overtake this text.
@@ -68,8 +68,5 @@ internal static class JobOutputPrinter
         }
     }
 
-    public static string[] Describe(JobOutput output) => output.Truncated ? [.. SplitLines(output), "(truncated)"] : SplitLines(output);
-
-    private static string[] SplitLines(JobOutput output) =>
-        PlainText.Of(output.GetText()).TrimEnd('\r', '\n').Split(["\r\n", "\n"], StringSplitOptions.None);
+    public static string[] Describe(JobOutput output) => output.Truncated ? [.. output.GetLines(), "(truncated)"] : output.GetLines();
 }

@@ -53,7 +53,7 @@ internal static class JobsVerb
         var byError = new Option<bool>("--by-error")
         {
             Description =
-                "Count the dead and retrying jobs by cause: errors that differ only in numbers, IDs, paths and quoted text.",
+                "Count the dead and retrying jobs by cause: errors that differ only in times and the job's own values.",
         };
         var search = new Option<string?>("--search")
         {
@@ -158,7 +158,7 @@ internal static class JobsVerb
         var verb = new Verb("show", "Show jobs with their whole last error and their output.", """
             If its queue keeps output, a job has the output, start and duration of its last attempt. Binary output is
             shown in base64, but --output writes it unchanged to a file or a pipe.
-            With --output --json, prints one line per job: {"job", "payloadBase64", "contentType", "truncated", "attempt"?}.
+            With --output --json, prints one line per job: {"job", "payloadBase64", "contentType", "standardError"?, "truncated", "attempt"?}.
 
             --follow prints the lines of one job until it has ended, across its attempts. Standard error gets the remarks on attempts
             and missing lines. With --json, each line or remark is {"kind": "output", "gap" or "notice", "attempt", "text"}.

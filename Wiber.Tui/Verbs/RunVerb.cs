@@ -59,7 +59,7 @@ internal static class RunVerb
         var keepOutput = new Option<bool>("--keep-output")
         {
             Description = "With --queue, store up to 512 KiB of each job's standard output instead of printing it. "
-                + "A failed attempt also stores its standard error. See wiber jobs show.",
+                + "The record also has its standard error. See wiber jobs show.",
         };
         var payloadFile = new Option<bool>("--payload-file")
         {

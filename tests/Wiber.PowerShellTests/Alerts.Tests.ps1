@@ -53,7 +53,7 @@ Describe 'Alerts' {
         $ofNight = { $_.Check -notin 'Disk', 'Lag' }
         foreach ($sent in $alerts.ToArray().Where($ofNight), @($printed.Result.Trim() -split '\n' | ConvertFrom-Json).Where($ofNight)) {
             $sent.ForEach({ "$($_.Change) $($_.Key)" }) | Should -Be 'New jobs/import', 'Ended jobs/import'
-            $sent[0].Text | Should -Match 'dead: import@\d+.*; (latest error|cause: \d+ ×):? row (\d+|…) has no address.* -> .*(Restart-WiberJob|wiber jobs retry)'
+            $sent[0].Text | Should -Match 'dead: import@\d+.*; (latest error|causes?: \d+ ×):? row (\d+|…) has no address.* -> .*(Restart-WiberJob|wiber jobs retry)'
         }
     }
 

@@ -86,8 +86,35 @@ Describe 'Kept output' {
         Invoke-Job { Get-Content app.log } | Receive-WiberJob -ErrorAction Stop | Should -Be (1..1000)
         Get-Text | Should -Be "$(1..1000 -join "`n")`n"
         $job = Invoke-Job { 1..10 | ForEach-Object { 'x' * 100000 } }
-        ($job | Receive-WiberJob -ErrorAction SilentlyContinue -ErrorVariable errors).Count | Should -BeIn 5, 6
+        ($job | Receive-WiberJob -ErrorAction SilentlyContinue -ErrorVariable errors).Count | Should -Be 10
         $errors.FullyQualifiedErrorId | Should -BeLike 'IncompleteJobOutput,*'
+    }
+
+    It 'has the start and the end of output that is too large' {
+        $job = Invoke-Job {
+            'first'
+            1..100 | ForEach-Object { [Convert]::ToBase64String([Security.Cryptography.RandomNumberGenerator]::GetBytes(10KB)) }
+            'last'
+        }
+        $received = $job | Receive-WiberJob -ErrorAction SilentlyContinue -ErrorVariable errors
+        $received[0, -1] | Should -Be first, last
+        $received.Count | Should -BeLessThan 102
+        $errors.FullyQualifiedErrorId | Should -BeLike 'IncompleteJobOutput,*'
+        Get-Text | Should -Match '(?s)^first\n.*output omitted.*\nlast\n$'
+    }
+
+    It 'has no secure string' {
+        $job = Invoke-Job {
+            $login = [pscredential]::new('ana', (ConvertTo-SecureString hunter -AsPlainText))
+            [pscustomobject] @{ Server = 'db1'; Login = $login }
+            $login, $login.Password, $login.GetNetworkCredential(), @{ Password = $login.Password }
+            Write-Error failed -TargetObject $login -ErrorAction Continue
+        }
+        $received = $job | Receive-WiberJob -ErrorAction SilentlyContinue
+        $received[0].Server, $received[1].UserName | Should -Be db1, ana
+        "$($received[1].Password)" | Should -Be System.Security.SecureString
+        $stored = (Get-WiberMessage kept.job-output -Last 1).Payload
+        $stored -is [string] ? $stored : [Text.Encoding]::UTF8.GetString($stored) | Should -Not -Match '<SS|hunter'
     }
 
     It 'can contain every character' {

@@ -38,7 +38,7 @@ Describe 'A run' {
     It 'lists its failures by cause, and a piped cause selects the jobs that were counted' {
         $parent = Start-WiberJob $split -Id night
         $null = 1..5 | Start-WiberJob $rows -Parent $parent -Id { "c$_" }
-        $null = Register-WiberHandler $rows { throw ($_.Payload -le 2 ? 'the database is offline' : "customer $($_.Payload) has no account") }
+        $null = Register-WiberHandler $rows { throw ($_.Payload -le 2 ? 'the database is offline' : "customer c$($_.Payload) has no account") }
         $null = Wait-WiberJob $rows -All -WarningAction Ignore
         $causes = Get-WiberJob -Run "$split/night" -ByError
         $null = Start-WiberJob $rows 6 | Wait-WiberJob -WarningAction Ignore

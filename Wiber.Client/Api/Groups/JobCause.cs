@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace Wiber.Client.Api.Groups;
 
 /// <summary>
-/// Describes the failed jobs of a queue whose errors differ only in values, such as numbers, IDs and quoted text.
+/// Describes the failed jobs of a queue whose errors differ only in timestamps, GUIDs, and each job's own ID, key and payload values.
 /// </summary>
 public sealed record JobCause
 {
@@ -13,7 +13,7 @@ public sealed record JobCause
     /// <summary>Gets the queue name.</summary>
     public required string Queue { get; init; }
 
-    /// <summary>Gets the error as one line, with an ellipsis for each value that differs between the jobs.</summary>
+    /// <summary>Gets the error as one line, with an ellipsis for each such value.</summary>
     public required string Text { get; init; }
 
     /// <summary>Gets the file and line that raised the error, or null.</summary>
@@ -43,17 +43,9 @@ public sealed record JobCause
     /// <summary>Returns the count and the text, as in "1200 × the database is offline".</summary>
     public override string ToString() => FormattableString.Invariant($"{Count} × {Text}");
 
-    /// <summary>Orders causes by size. The order of equal ones does not depend on how they were read.</summary>
-    internal static JobCause[] Sort(IEnumerable<JobCause> causes) =>
-    [
-        .. causes.OrderByDescending(cause => cause.Count).ThenByDescending(cause => cause.AsOf)
-            .ThenBy(cause => (cause.Queue, cause.Id)),
-    ];
-
-    /// <summary>Adds the jobs of the same cause from another page.</summary>
+    /// <summary>Adds the jobs of the same cause.</summary>
     internal JobCause Add(JobCause other) => (other.AsOf >= AsOf ? other : this) with
     {
-        Text = new ErrorPattern(Text).Merge(new ErrorPattern(other.Text)).Text,
         Count = Count + other.Count,
         FirstFailedAt = FirstFailedAt is null || other.FirstFailedAt < FirstFailedAt ? other.FirstFailedAt : FirstFailedAt,
     };

@@ -47,6 +47,11 @@ internal static partial class JobError
         return TakeStart(head, SentCharsMax - tail.Length) + tail;
     }
 
+    /// <summary>
+    /// Returns an error without the output that it quotes. In a shortened error, output can begin anywhere after the omission.
+    /// </summary>
+    public static string OmitOutput(string error) => OutputStart().Match(error) is { Success: true } start ? error[..start.Index] : error;
+
     /// <summary>Appends output, if there is any, to a <see cref="QueueJob.LastError"/>.</summary>
     public static string Append(string error, string? output) => output is null ? error : $"{error}\n{TailHeading}{output}";
 
@@ -73,7 +78,7 @@ internal static partial class JobError
         text.Length <= count ? text : text[..(char.IsLowSurrogate(text[count]) && count > 0 ? count - 1 : count)];
 
     /// <summary>Returns the last of several lines of a program's standard error that is not a stack frame.</summary>
-    public static string? FindLastQuotedLine(string error)
+    private static string? FindLastQuotedLine(string error)
     {
         if (!ProgramPrefix().IsMatch(error))
         {
@@ -90,7 +95,10 @@ internal static partial class JobError
     }
 
     [GeneratedRegex("^exit code -?[0-9]{1,10}: ")]
-    public static partial Regex ProgramPrefix();
+    private static partial Regex ProgramPrefix();
+
+    [GeneratedRegex(@"\u001e?\nLast output:\n|(?<=^exit code -?[0-9]{1,10}): |(?<= \[\.\.\.\]) ", RegexOptions.Multiline)]
+    private static partial Regex OutputStart();
 
     private static string TakeEnd(string text, int count) =>
         text.Length <= count ? text : text[^(count > 0 && char.IsLowSurrogate(text[^count]) ? count - 1 : count)..];

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Serialization;
 using System.Text.Unicode;
 using Wiber.Client.Messages;
+using Wiber.Client.Text;
 
 namespace Wiber.Client.Api.Groups;
 
@@ -10,6 +11,8 @@ namespace Wiber.Client.Api.Groups;
 public sealed class JobOutput
 {
     internal const int BytesMax = 512 * 1024;
+    internal const int StandardErrorBytesMax = MessageBatchLimits.HeaderValueBytesMax;
+    internal const string StandardErrorHeader = "wiber-standard-error";
     internal const string TopicSuffix = ".job-output";
     internal const string TruncatedHeader = "wiber-output-truncated";
     internal const string Limits = "a job stores up to 512 KiB, and no output that exceeds the quota of stored bytes";
@@ -30,7 +33,11 @@ public sealed class JobOutput
     /// <summary>Gets the content type, or null.</summary>
     public string? ContentType { get; init; }
 
-    /// <summary>Gets a value indicating whether the worker discarded the end of the output, or the node all of it at a quota.</summary>
+    /// <summary>Gets up to 4 KiB of a program's standard error, or null if it has none or <see cref="Payload"/> includes it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? StandardError { get; init; }
+
+    /// <summary>Gets a value indicating whether the worker discarded a part of the output, or the node all of it at a quota.</summary>
     public bool Truncated { get; init; }
 
     /// <summary>Gets the attempt that produced the output, or null if its worker did not record it.</summary>
@@ -50,6 +57,13 @@ public sealed class JobOutput
         : JobResultFormat.Read(this) is { } result ? result.Value.GetRawText()
         : HasObjects && Payload.Span.IndexOf((byte)0) is >= 0 and var end ? Encoding.UTF8.GetString(Payload.Span[..end])
         : Encoding.UTF8.GetString(Payload.Span);
+
+    /// <summary>Returns the lines of both streams, as a terminal would show them.</summary>
+    internal string[] GetLines() =>
+    [
+        .. ((string[])[GetText(), StandardError ?? ""]).Where(text => text.Length > 0)
+            .SelectMany(text => (text.EndsWith('\n') ? text[..^1] : text).Split('\n')).Select(PlainText.OfLine),
+    ];
 
     /// <summary>The topic whose jobs store their output in a topic, or null.</summary>
     internal static string? FindJobTopic(string topic) =>

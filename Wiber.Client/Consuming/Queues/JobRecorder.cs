@@ -137,7 +137,8 @@ internal sealed class JobRecorder(QueueSession session, StallWatch stalls, JobBu
         }
     }
 
-    private static int SizeOf(JobOutput record) => record.Payload.Length + OverheadBytes;
+    /// <summary>JSON escapes a character with up to six bytes.</summary>
+    private static int SizeOf(JobOutput record) => record.Payload.Length + (6 * (record.StandardError?.Length ?? 0)) + OverheadBytes;
 
     private async Task SendAsync(List<Write> batch)
     {

@@ -144,12 +144,13 @@ internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
         (ReadOnlyMemory<byte> payload, bool isTruncated) =
             _output is { } set ? (set.Content.Payload, set.IsTruncated)
             : Trace is null ? _printed?.Encode() ?? default
-            : (_printed ?? new PrintedText(keepsStart: false)).Encode(Trace);
+            : (_printed ?? new PrintedText(keepsOutput: false)).Encode(Trace);
         return new JobOutput
         {
             Job = job.ToRange(),
             Payload = payload,
             ContentType = _output?.Content.ContentType,
+            StandardError = _output?.Content.Headers?.GetValueOrDefault(JobOutput.StandardErrorHeader),
             Truncated = isTruncated,
             Attempt = new JobAttempt
             {

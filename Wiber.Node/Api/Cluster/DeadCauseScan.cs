@@ -2,6 +2,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Jobs;
 using Wiber.Node.Background.ClockSync;
+using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -12,12 +13,12 @@ namespace Wiber.Node.Api.Cluster;
 /// Keeps the largest causes of each queue's dead jobs for the status, which is polled. One call examines a bounded number of jobs, and
 /// the next call continues. Thread-safe.
 /// </summary>
-internal sealed class DeadCauseScan(MessageBroker broker, ClockSynchronizer clocks)
+internal sealed class DeadCauseScan(MessageBroker broker, ClockSynchronizer clocks, ProgressTable progress)
 {
-    public const int JobsPerCall = 5_000;
+    public const int JobsPerCall = 2_500;
 
     private const int NamedCausesMax = 3;
-    private const int CausesMax = 1_000;
+    private const int ReadBytesPerJob = 4 << 10;
 
     /// <summary>
     /// While jobs keep dying, each job of a queue delays its next count by this time, which bounds the share of CPU time.
@@ -62,12 +63,13 @@ internal sealed class DeadCauseScan(MessageBroker broker, ClockSynchronizer cloc
             && (known.Dead.Count <= SmallCount
                 || Math.Abs(clocks.Timestamp.Us - known.EndedUs) > known.Dead.Count * PauseUsPerJob)))
         .OrderBy(each => each.Value.Count)
-        .Select(each => new Pass(each.Key, each.Value, new CauseTally(each.Key, clocks), default))
+        .Select(each => new Pass(each.Key, each.Value, new CauseCounter(), default))
         .FirstOrDefault();
 
     /// <summary>Returns null when the pass has ended.</summary>
     private Pass? Continue(Pass pass, ref int budget)
     {
+        var reader = new JobReader(broker, clocks, progress, Caller.Cluster, pass.Queue);
         foreach ((string topic, FoundJob job) in new FailedJobScan(broker, Caller.Cluster, pass.Queue).List(
             pass.Next, JobStatus.Dead))
         {
@@ -79,19 +81,23 @@ internal sealed class DeadCauseScan(MessageBroker broker, ClockSynchronizer cloc
             // The causes must not add up to more than the problem's count.
             if (job.Status == JobStatus.Dead && job.State?.FailedUs <= pass.Dead.Latest.State?.FailedUs)
             {
-                pass.Tally.Add(topic, job, CausesMax);
+                long readBytes = reader.ReadBytes;
+                JobCause cause = reader.DescribeCause(topic, job);
+                pass.Causes.Add(cause with { Text = JobError.Summarize(cause.Text), Job = null, Error = null });
+                budget -= (int)((reader.ReadBytes - readBytes) / ReadBytesPerJob);
             }
         }
 
-        _results[pass.Queue] = new Result(
-            pass.Dead,
-            [.. JobCause.Sort(pass.Tally.List(reader: null)).Take(NamedCausesMax)
-                .Select(cause => cause with { Text = JobError.Summarize(cause.Text) })],
-            clocks.Timestamp.Us);
+        if (pass.Causes.TryBeginSecondPass())
+        {
+            return pass with { Next = default };
+        }
+
+        _results[pass.Queue] = new Result(pass.Dead, pass.Causes.List(NamedCausesMax), clocks.Timestamp.Us);
         return null;
     }
 
-    private sealed record Pass(string Queue, FailedJobs Dead, CauseTally Tally, JobId Next);
+    private sealed record Pass(string Queue, FailedJobs Dead, CauseCounter Causes, JobId Next);
 
     private sealed record Result(FailedJobs Dead, JobCause[] Causes, long EndedUs);
 }

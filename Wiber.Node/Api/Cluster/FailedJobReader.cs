@@ -23,7 +23,7 @@ internal sealed class FailedJobReader(MessageBroker broker, ReplicaLoop loop, Cl
     private const int CachedNamesMax = 1_000;
 
     private readonly DeadRunScan _runs = new(broker);
-    private readonly DeadCauseScan _causes = new(broker, clocks);
+    private readonly DeadCauseScan _causes = new(broker, clocks, progress);
 
     /// <summary>The status is polled, and a name requires the job's message.</summary>
     private readonly ConcurrentDictionary<JobId, string> _names = new();
@@ -32,11 +32,12 @@ internal sealed class FailedJobReader(MessageBroker broker, ReplicaLoop loop, Cl
 
     public DeadRun[] ListDeadRuns() => IsLeader ? _runs.Advance() : [];
 
-    /// <summary>The largest causes of each queue's dead jobs, if the caller may read all of its topics.</summary>
+    /// <summary>The largest causes of each queue's dead jobs, if the caller may read all of its topics and their output.</summary>
     public Dictionary<string, JobCause[]> ListCauses(IEnumerable<QueueFailures> queues, Caller caller)
     {
         bool MayRead(string queue) => broker.Jobs.TryFindJobs(queue, jobs => jobs.ListTopics(), out int[] topics)
-            && topics.Select(broker.FindTopicName).OfType<string>().All(topic => caller.May(ClientAction.ReadTopic, topic));
+            && topics.Select(broker.FindTopicName).OfType<string>().All(
+                topic => caller.May(ClientAction.ReadTopic, topic) && caller.May(ClientAction.ReadTopic, topic + JobOutput.TopicSuffix));
 
         try
         {
@@ -54,16 +55,17 @@ internal sealed class FailedJobReader(MessageBroker broker, ReplicaLoop loop, Cl
     public WorkProblem Describe(WorkProblem problem, FoundJob job, Caller caller)
     {
         problem = problem with { FailedAt = job.State?.FailedUs is { } us ? clocks.FindDate(new Timestamp(us)).Date : null };
+        var reader = new JobReader(broker, clocks, progress, caller, problem.Name);
         return broker.FindTopicName(job.Id.Partition.Topic) is { } topic && caller.May(ClientAction.ReadTopic, topic)
             ? problem with
             {
-                Job = IsLeader ? FindName(problem.Name, topic, job, caller) : null,
-                Error = job.State?.Details.LastError is [_, ..] error ? JobError.Summarize(error) : null,
+                Job = IsLeader ? FindName(reader, topic, job) : null,
+                Error = reader.FindLastError(topic, job) is { } error ? JobError.Summarize(error) : null,
             }
             : problem;
     }
 
-    private string? FindName(string queue, string topic, FoundJob job, Caller caller)
+    private string? FindName(JobReader reader, string topic, FoundJob job)
     {
         if (_names.Count >= CachedNamesMax)
         {
@@ -72,7 +74,7 @@ internal sealed class FailedJobReader(MessageBroker broker, ReplicaLoop loop, Cl
 
         try
         {
-            return _names.GetOrAdd(job.Id, _ => new JobReader(broker, clocks, progress, caller, queue).FindName(topic, job));
+            return _names.GetOrAdd(job.Id, _ => reader.FindName(topic, job));
         }
         catch (Exception error) when (error is StorageException or IOException)
         {

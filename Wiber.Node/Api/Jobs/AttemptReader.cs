@@ -66,6 +66,7 @@ internal sealed class AttemptReader(MessageBroker broker, Caller caller, string 
         },
         Payload = record.Payload,
         ContentType = record.ContentType,
+        StandardError = record.StandardError,
         Truncated = record.IsTruncated,
         Attempt = record.Attempt,
     };
@@ -123,11 +124,12 @@ internal sealed class AttemptReader(MessageBroker broker, Caller caller, string 
             JobAttempt.Parse(headers.GetValueOrDefault(JobAttempt.Header)),
             KeepsPayloads ? message.Payload.ToArray() : [],
             message.Has(MessageFields.ContentType) ? Encoding.UTF8.GetString(message.ContentType) : null,
+            KeepsPayloads ? headers.GetValueOrDefault(JobOutput.StandardErrorHeader) : null,
             headers.ContainsKey(JobOutput.TruncatedHeader),
             (long)stored.Entry.Index.Value);
     }
 
-    private sealed record Record(JobAttempt? Attempt, byte[] Payload, string? ContentType, bool IsTruncated, long Index);
+    private sealed record Record(JobAttempt? Attempt, byte[] Payload, string? ContentType, string? StandardError, bool IsTruncated, long Index);
 }
 
 /// <summary>A job's record. Its log index is between the lease of its attempt and the job's next lease.</summary>

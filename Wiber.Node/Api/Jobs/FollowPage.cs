@@ -1,6 +1,5 @@
 using System.Globalization;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
@@ -8,8 +7,8 @@ using Wiber.Node.Broker.Model;
 namespace Wiber.Node.Api.Jobs;
 
 /// <summary>
-/// Selects the lines after a cursor. An attempt is read either from the tail or from its record, never from both: a record can omit
-/// standard error or expand objects, so their lines cannot be matched.
+/// Selects the lines after a cursor. An attempt is read either from the tail or from its record, never from both: a record can
+/// separate the streams or expand objects, so their lines cannot be matched.
 /// </summary>
 /// <param name="job">The job, which must be read before the tail.</param>
 /// <param name="tail">The lines that its workers have sent.</param>
@@ -145,17 +144,16 @@ internal sealed class FollowPage(FoundJob job, JobTail tail, StoredOutput? recor
     private void AddRecord(StoredOutput kept)
     {
         Begin(kept.Index, kept.Output.Attempt?.StartedAt, kept.Output.Attempt?.Number ?? 0, line: 0);
-        string text = kept.Output.GetText();
-        string[] lines = text.Length == 0 ? [] : (text.EndsWith('\n') ? text[..^1] : text).Split('\n');
+        string[] lines = kept.Output.GetLines();
         AddMissing(lines.Length - RecordLinesMax);
         foreach (string line in lines.TakeLast(RecordLinesMax))
         {
-            Add(JobLine.Output, PlainText.OfLine(line));
+            Add(JobLine.Output, line);
         }
 
         if (kept.Output.Truncated)
         {
-            Add(JobLine.Gap, "the rest of the output was not kept");
+            Add(JobLine.Gap, "a part of the output was not kept");
         }
     }
 

@@ -76,6 +76,43 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
         FindMessage(topic, job)?.Id,
             new JobRange { Topic = topic, Partition = job.Id.Partition.Partition, Offset = job.Id.Offset });
 
+    /// <summary>Whether the caller may see what the jobs of a topic have printed, which includes their progress.</summary>
+    public bool MayReadOutput(string topic) => caller.May(ClientAction.ReadTopic, topic + JobOutput.TopicSuffix);
+
+    /// <summary>The part of a job's <see cref="JobNote.StoredError"/> that the caller may see.</summary>
+    public string ReadError(string topic, FoundJob job)
+    {
+        string error = job.State?.Details.StoredError ?? "";
+        return MayReadOutput(topic) ? error : JobError.OmitOutput(error);
+    }
+
+    /// <summary>The part of a job's <see cref="JobNote.LastError"/> that the caller may see, or null if it has none.</summary>
+    public string? FindLastError(string topic, FoundJob job) =>
+        ReadError(topic, job) is [_, ..] error ? error.Replace(JobFailure.DetailSeparator, "\n", StringComparison.Ordinal) : null;
+
+    /// <summary>Describes a failed job as a cause with one job. Errors are different causes even if the difference is hidden.</summary>
+    public JobCause DescribeCause(string topic, FoundJob job)
+    {
+        JobState state = job.State!.Value;
+        JobMessage? message = FindMessage(topic, job);
+        var cause = ErrorCause.Of(state.Details.StoredError, message);
+        ErrorCause shown = MayReadOutput(topic) ? cause : ErrorCause.Of(ReadError(topic, job), message);
+        DateTimeOffset? failedAt = ToTime(state.FailedUs);
+        return new JobCause
+        {
+            Id = cause.Id,
+            Queue = queue,
+            Text = shown.Text,
+            Location = shown.Location,
+            Count = 1,
+            FirstFailedAt = failedAt,
+            LastFailedAt = failedAt,
+            Job = FindName(topic, job),
+            Error = FindLastError(topic, job),
+            AsOf = state.FailedUs ?? 0,
+        };
+    }
+
     /// <summary>Finds a job in a topic that the caller may read.</summary>
     public FoundJob Find(string topic, JobId id)
     {
@@ -114,6 +151,7 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
         JobNote note = state.Details;
         JobAttempt? attempt = CanRead ? _attempts.Find(topic, job) : null;
         string? client = state.Holder is { } holder ? Read(jobs => jobs.FindMember(holder)?.Client) : note.Client;
+        bool showsOutput = MayReadOutput(topic);
         bool isDelayed = job.Status is JobStatus.Retrying or JobStatus.Postponed;
         (string? parent, RunSummary? run, int? followUpLevel) = IsForeign(topic, job.Id) ? default : Runs.DescribeMember(queue, job.Id);
         return new QueueJob
@@ -141,10 +179,12 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
                 : isDelayed ? clocks.ToCalendar(state.Time).Date : null,
             ChangedBy = note.ChangedBy.Length > 0 ? note.ChangedBy : null,
             ChangedAt = ToTime(note.ChangedUs),
-            LastError = note.LastError is [_, ..] error ? JobError.Append(error, progress.FindBeforeCrash(queue, job)) : null,
+            LastError = FindLastError(topic, job) is { } error
+                ? JobError.Append(error, showsOutput ? progress.FindBeforeCrash(queue, job) : null)
+                : null,
             Client = string.IsNullOrEmpty(client) ? null : client,
             FailedAt = ToTime(state.FailedUs),
-            Progress = progress.Find(queue, job),
+            Progress = showsOutput ? progress.Find(queue, job) : null,
             LastAttempt = attempt,
             Parent = parent,
             WaitsFor = state.IsHeld && !isChanged ? parent : null,

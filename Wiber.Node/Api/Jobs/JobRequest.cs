@@ -1,3 +1,4 @@
+using System.Text;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
@@ -185,6 +186,8 @@ internal sealed class JobRequest
         {
             GroupProblems.RequireRange(Count([output.Job], "output.job"), "the number of jobs in output.job", 1, 1);
             GroupProblems.RequireRange(output.Payload.Length, "the size of the output in bytes", 0, JobOutput.BytesMax);
+            GroupProblems.RequireRange(
+                Encoding.UTF8.GetByteCount(output.StandardError ?? ""), "the size of standardError in bytes", 0, JobOutput.StandardErrorBytesMax);
             GroupProblems.RequireRange(output.Attempt?.Number, "attempt.number", 1, int.MaxValue);
             GroupProblems.RequireRange(output.Attempt?.DurationMs, "attempt.durationMs", 0, JobAttempt.DurationMsMax);
             GroupProblems.RequireRange(output.Attempt?.Host.Length, "the length of attempt.host", 0, JobAttempt.HostCharsMax);

@@ -50,7 +50,7 @@ internal sealed class JobSearch(MessageBroker broker, Caller caller, string text
     private bool IsSpent(JobReader reader) =>
         _found.Count == limit || _budget <= 0 || _readBytes + reader.ReadBytes >= JobReader.ReadBytesMax;
 
-    private bool HasText(string? field) => field is not null && ErrorPattern.Contains(field, text);
+    private bool HasText(string? field) => field is not null && ErrorCause.Contains(field, text);
 
     /// <summary>Returns the position at which the page ended, or null at the end of the queue.</summary>
     private JobId? SearchFailed(JobReader reader, JobId first)
@@ -64,7 +64,7 @@ internal sealed class JobSearch(MessageBroker broker, Caller caller, string text
 
             _budget -= MessagesPerJob;
             if (FailedJobScan.Includes(job.Status)
-                && (ErrorCause.Mentions(job.State!.Value.Details.StoredError, text)
+                && (ErrorCause.Mentions(reader.ReadError(topic, job), text)
                     || (reader.FindMessage(topic, job) is { } message
                         && (HasText(message.Id) || (message.Key is { } key && HasText(Encoding.UTF8.GetString(key)))))))
             {

@@ -101,16 +101,15 @@ internal sealed class JobSearchEndpoint(
             ? QueueCursor.Parse(after) : new(FindLatestTimestamp(), default, "");
         var query = JobQuery.Parse(request, broker.Schedules, clocks, new RunReader(broker, clocks, caller));
         query = (query with { AsOfUs = Math.Min(query.AsOfUs ?? long.MaxValue, first.Stage) }).Validate();
-        var causes = new List<JobCause>();
+        var causes = new CauseCounter();
         (int budget, long readBytes, string? next) = (FailedJobScan.JobsPerRequest, 0, null);
         foreach (string queue in (only is null ? ListQueues(caller) : [only]).Where(first.Reaches).TakeWhile(_ => next is null))
         {
-            (JobReader reader, var tally) = (Open(caller, queue), new CauseTally(queue, clocks));
+            JobReader reader = Open(caller, queue);
             foreach ((string topic, FoundJob job) in new FailedJobScan(broker, caller, queue).List(
                 first.StartIn(queue), query.Status))
             {
-                if (budget-- == 0 || causes.Count + tally.CauseCount == CausesPerPage
-                    || readBytes + reader.ReadBytes >= JobReader.ReadBytesMax)
+                if (budget-- == 0 || causes.CauseCount == CausesPerPage || readBytes + reader.ReadBytes >= JobReader.ReadBytesMax)
                 {
                     next = new QueueCursor(first.Stage, job.Id, queue).ToString();
                     break;
@@ -118,18 +117,14 @@ internal sealed class JobSearchEndpoint(
 
                 if (query.MatchesFailure(reader, topic, job))
                 {
-                    tally.Add(topic, job);
+                    causes.Add(reader.DescribeCause(topic, job));
                 }
             }
 
-            causes.AddRange(tally.List(reader));
             readBytes += reader.ReadBytes;
         }
 
-        return new JobCauseList
-        {
-            Causes = JobCause.Sort(causes), Count = causes.Sum(cause => cause.Count), Run = query.Run, Next = next, Warning = warning,
-        };
+        return new JobCauseList { Causes = causes.List(), Count = causes.JobCount, Run = query.Run, Next = next, Warning = warning };
     }
 
     /// <summary>The clock of a follower can be behind the leader's.</summary>

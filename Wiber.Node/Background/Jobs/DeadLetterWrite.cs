@@ -240,6 +240,7 @@ internal sealed record FailedMessage(string Group, TopicPartition Partition, Gro
 {
     public JobId Job => new(Partition, Attempt.Offset);
 
+    /// <summary>A token can read dead letters without the right to read the job's output, so the reason quotes none.</summary>
     public static FailedMessage Of(string queue, string topic, JobId job, string? error, int attempts) => new(
         queue,
         job.Partition,
@@ -248,7 +249,7 @@ internal sealed record FailedMessage(string Group, TopicPartition Partition, Gro
             Topic = topic,
             Partition = job.Partition.Partition,
             Offset = job.Offset,
-            Reason = error?.Split(JobFailure.DetailSeparator, 2)[0],
+            Reason = error is null ? null : JobError.OmitOutput(error).Split(JobFailure.DetailSeparator, 2)[0],
         },
         attempts);
 }

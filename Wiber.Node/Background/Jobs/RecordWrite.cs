@@ -84,7 +84,8 @@ internal sealed class RecordWrite(MessageBroker broker, ExchangeJobs command, IR
         foreach ((JobId job, JobOutput output) in records)
         {
             string key = JobOutput.KeyOf(command.Group, job.Partition.Topic, job.Partition.Partition, job.Offset);
-            bool fits = output.Payload.IsEmpty || used + publish.Batch.BodyBytes + output.Payload.Length <= max;
+            int size = output.Payload.Length + (output.StandardError?.Length ?? 0);
+            bool fits = size == 0 || used + publish.Batch.BodyBytes + size <= max;
             if (publish.Add(ToMessage(key, fits ? output : OmitPayload(output))) is { } problem)
             {
                 yield return new QueueStep.Reject($"cannot store the output of a job: {problem}");
@@ -104,6 +105,11 @@ internal sealed class RecordWrite(MessageBroker broker, ExchangeJobs command, IR
     private static MessageContent ToMessage(string key, JobOutput output)
     {
         MessageHeader[] headers = output.Truncated ? [new(JobOutput.TruncatedHeader, "true")] : [];
+        if (output.StandardError is { } error)
+        {
+            headers = [.. headers, new(JobOutput.StandardErrorHeader, error)];
+        }
+
         if (output.Attempt is { } attempt)
         {
             headers = [.. headers, new(JobAttempt.Header, JsonSerializer.Serialize(attempt, WiberJsonContext.Default.JobAttempt))];

@@ -96,7 +96,7 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
     {
         QueueJob job = await JsonAnswer.ReadAsync(context, GatewayJsonContext.Default.QueueJob, JobBytesMax);
         JobOutput? output = await gateway.Client.GetLastOutputAsync(job, context.RequestAborted);
-        var view = new OutputView(output is null ? null : PlainText.Of(output.GetText()), output?.Truncated ?? false);
+        var view = new OutputView(output is null ? null : string.Join('\n', output.GetLines()), output?.Truncated ?? false);
         await JsonAnswer.WriteAsync(context, view, GatewayJsonContext.Default.OutputView);
     }
 

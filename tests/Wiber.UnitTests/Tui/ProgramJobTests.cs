@@ -56,13 +56,36 @@ public sealed class ProgramJobTests(SingleNode node) : IClassFixture<SingleNode>
     }
 
     [Fact]
-    public async Task Only_a_failed_attempt_stores_standard_error()
+    public async Task A_done_job_keeps_standard_error_apart_from_its_result()
     {
         await RunAsync(
             ["0", "1"], "--attempts", "1", "--keep-output", "--", Dotnet, Steps, "write|stdout|out", "write|stderr|err", "require|%INPUT%|0");
 
-        Assert.Equal("out", (await _client.GetJobOutputAsync(await GetJobAsync(0)))!.GetText());
+        JobOutput done = (await _client.GetJobOutputAsync(await GetJobAsync(0)))!;
+        Assert.Equal(("out", "err"), (done.GetText(), done.StandardError));
+        Assert.Equal(["out", "err"], done.GetLines());
         Assert.Matches("^(out\nerr|err\nout)", (await _client.GetLastOutputAsync(await GetJobAsync(1)))!.GetText());
+    }
+
+    [UnixFact(NeedsShell)]
+    public async Task A_record_has_the_start_and_the_end_of_both_streams_and_a_redrawn_line_once()
+    {
+        const string Flood = "seq 400000; seq 400000 >&2";
+
+        await RunAsync(
+            [Flood, $"{Flood}; exit 1", "echo start; seq 400000 | tr '\\n' '\\r'; printf '\\nresult\\n'", "printf 'a\\rb'"],
+            "--attempts", "1", "--keep-output", "--", "sh");
+
+        foreach (int offset in (int[])[0, 1])
+        {
+            JobOutput flooded = (await _client.GetLastOutputAsync(await GetJobAsync(offset)))!;
+            Assert.True(flooded.Truncated);
+            Assert.All([flooded.GetText(), flooded.StandardError], text => Assert.Matches(@"^1\n2\n[\d\n]+\[.*omitted.*\][\d\n]+\n400000\n$", text));
+        }
+
+        JobOutput redrawn = (await _client.GetJobOutputAsync(await GetJobAsync(2)))!;
+        Assert.Equal(("start\n400000\r\nresult\n", false), (redrawn.GetText(), redrawn.Truncated));
+        Assert.Equal("a\rb", (await _client.GetJobOutputAsync(await GetJobAsync(3)))!.GetText());
     }
 
     [Fact]

@@ -51,7 +51,7 @@ public sealed class JobCauseTests(GuardedNode node) : IClassFixture<GuardedNode>
         Assert.NotNull((await Client.SearchJobsAsync("c25999")).Next);
         Assert.Equal(["c25999"], await SearchAsync(Client, "c25999"));
         IReadOnlyList<JobCause>? named = null;
-        for (int calls = 0; named is null && calls <= 2 * Count / DeadCauseScan.JobsPerCall; calls++)
+        for (int calls = 0; named is null && calls <= 3 * Count / DeadCauseScan.JobsPerCall; calls++)
         {
             named = (await _admin.GetAsync("/v1/status")).Deserialize(WiberJsonContext.Default.NodeStatus)!.WorkProblems!
                 .Single(each => each.Name == _queue).Causes;
@@ -59,6 +59,27 @@ public sealed class JobCauseTests(GuardedNode node) : IClassFixture<GuardedNode>
 
         Assert.Equal(expected, named?.Select(each => $"{each}"));
         Assert.Equal(1, await Client.RetryFailedJobsAsync(_queue, new JobFilter { Error = "disk" }));
+        await Client.DeleteGroupAsync(_queue);
+    }
+
+    [Fact]
+    public async Task The_largest_cause_is_counted_and_named_after_more_small_ones_than_a_list_holds()
+    {
+        const int Small = CauseCounter.CausesMax + 1;
+        await Client.CreateQueueAsync(_queue, new QueuePolicy { Attempts = 1 });
+        foreach (OutgoingMessage[] page in Enumerable.Repeat(OutgoingMessage.Text("x"), Small + 5).Chunk(1_000))
+        {
+            await Client.StartJobsAsync(_queue, page);
+        }
+
+        await DeadJobs.EndAsync(Client, _queue, Small + 5, job => job.Offset < Small ? $"error {job.Offset}" : "offline");
+
+        JobCauseList counted = await Client.GetJobCausesAsync(_queue);
+        Assert.Equal(("5 × offline", Small + 5L, CauseCounter.CausesMax), ($"{counted.Causes[0]}", counted.Count, counted.Causes.Count));
+        await TestCluster.WaitUntilAsync(
+            async () => (await _admin.GetAsync("/v1/status")).Deserialize(WiberJsonContext.Default.NodeStatus)!.WorkProblems!
+                .Single(each => each.Name == _queue).Causes is [{ Text: "offline", Count: 5 }, ..],
+            "the problem to name the largest cause");
         await Client.DeleteGroupAsync(_queue);
     }
 
@@ -181,6 +202,37 @@ public sealed class JobCauseTests(GuardedNode node) : IClassFixture<GuardedNode>
             Assert.DoesNotContain("secret", $"{await monitor.GetAsync(path)}", StringComparison.Ordinal);
             Assert.DoesNotContain("bank", $"{await shop.GetAsync(path)}", StringComparison.Ordinal);
         }
+    }
+
+    [Fact]
+    public async Task A_token_that_may_not_read_the_output_finds_it_in_no_error()
+    {
+        await Client.CreateQueueAsync(_queue, new QueuePolicy { Attempts = 1 });
+        await _admin.StartAsync(_queue, "", "a", "b", "c");
+        await DeadJobs.EndAsync(Client, _queue, 3, job => JobError.Compose(job.Id switch
+        {
+            "a" => "exit code 1: hunter",
+            "b" => "exit code 1",
+            _ => "no account",
+        }, null, "hunter two"));
+        using var denied = new RunBench(node.Http.BaseAddress!, await node.AddTokenAsync("denied", ApiRole.Read, TokenRights.Parse(
+            $"{TokenRights.Of(ApiRole.Read, [_queue], [_queue])} deny:read:topic:{_queue}.job-output")));
+
+        foreach (string path in (string[])[$"/v1/groups/{_queue}/jobs?state=dead", $"/v1/jobs/causes?queue={_queue}", "/v1/status"])
+        {
+            await TestCluster.WaitUntilAsync(async () => $"{await _admin.GetAsync(path)}".Contains("hunter", StringComparison.Ordinal), path);
+            string shown = $"{await denied.GetAsync(path)}";
+            Assert.Matches("exit code 1|no account", shown);
+            Assert.DoesNotContain("hunter", shown, StringComparison.Ordinal);
+        }
+
+        Assert.Empty(await SearchAsync(denied.Client, "hunter"));
+        Assert.Equal(0, (await denied.Client.GetJobCausesAsync(_queue, new JobFilter { Error = "hunter" })).Count);
+        Assert.Equal(3, (await denied.Client.GetJobCausesAsync(_queue)).Causes.Count);
+        Assert.Equal(
+            ["exit code 1", "exit code 1", "no account"],
+            (await denied.Client.FetchAsync($"{_queue}.dead", FetchStart.Earliest)).Messages.Select(
+                letter => letter.Headers![DeadLetterHeaders.Reason]).Order());
     }
 
     [Theory]

@@ -25,13 +25,13 @@ public sealed class WorkProblemTests(GuardedNode node) : IClassFixture<GuardedNo
         request = request with { After = (await admin.LeaseAsync(Queue, "w", request with { Max = 3 })).Lease };
         foreach (int offset in (int[])[0, 2, 1])
         {
-            string reason = JobError.Compose("exit code 1", null, $"starting\nshare {offset} is\a offline");
+            string reason = JobError.Compose("exit code 1", null, $"starting\nshare 02:14:0{offset} is\a offline");
             await admin.LeaseAsync(Queue, "w", request with { Failed = [new() { Topic = "exports", Partition = 0, Offset = offset, Reason = reason }] });
         }
 
         ClusterFinding finding = (await FindAsync(token, Queue))!;
         Assert.Equal(FindingSeverity.Warning, finding.Severity);
-        Assert.Equal(@"3 jobs are dead: exports@1 and 2 more; cause: 3 × exit code 1 | share … is\x07 offline", finding.Message);
+        Assert.Equal(@"3 jobs are dead: exports@1 and 2 more; cause: 3 × exit code 1 | starting | share … is\x07 offline", finding.Message);
         Assert.Contains("`wiber jobs retry 'night run' --state dead`", finding.Action, StringComparison.Ordinal);
         Assert.Equal("3 jobs are dead", (await FindAsync(node.TokenOf(ApiRole.Monitor), Queue))!.Message);
         Assert.Null(await FindAsync(node.TeamToken, Queue));
@@ -39,7 +39,7 @@ public sealed class WorkProblemTests(GuardedNode node) : IClassFixture<GuardedNo
         await admin.RetryJobsAsync(Queue, [new JobRange { Topic = "exports", Partition = 0, Offset = 1 }]);
         await admin.CancelJobsAsync(Queue, [new JobRange { Topic = "exports", Partition = 0, Offset = 0 }]);
         await node.RestartAsync(keepsData: true);
-        Assert.StartsWith("1 job is dead: exports@2; latest error: exit code 1 | share 2", (await FindAsync(token, Queue))!.Message, StringComparison.Ordinal);
+        Assert.StartsWith("1 job is dead: exports@2; latest error: exit code 1 | share 02:14:02", (await FindAsync(token, Queue))!.Message, StringComparison.Ordinal);
 
         await admin.DeleteTopicAsync("exports");
         Assert.Null(await FindAsync(token, Queue));

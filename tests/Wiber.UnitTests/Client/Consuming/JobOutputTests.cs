@@ -75,7 +75,8 @@ public sealed class JobOutputTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNo
             return Task.CompletedTask;
         }, keepsOutput: true));
 
-        Assert.Equal((new string('€', Math.Min(count, JobOutput.BytesMax / 3)), isTruncated), (output!.GetText(), output.Truncated));
+        Assert.Equal(isTruncated, output!.Truncated);
+        Assert.Matches(isTruncated ? @"^€{80000,}\n\[\.\.\. output omitted \.\.\.\]\n€{80000,}$" : $"^€{{{count}}}$", output.GetText());
     }
 
     [Fact]
