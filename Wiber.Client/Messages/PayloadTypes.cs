@@ -14,9 +14,6 @@ internal static class PayloadTypes
 
     public const string Hashtable = nameof(Hashtable);
 
-    public const string TooLarge =
-        "a payload has too many dates or hashtables to describe their types, so PowerShell receives them as strings and objects";
-
     private static readonly Type[] Scalars =
     [
         typeof(DateTime), typeof(DateTimeOffset), typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan), typeof(Guid),
