@@ -178,10 +178,8 @@ public sealed class GroupConsumer : IWiberConsumer
     public IAsyncEnumerable<Message> ReceiveAsync(CancellationToken cancellationToken = default) =>
         DeliverAsync(isForHandler: false, cancellationToken);
 
-    /// <summary>The <see cref="CommitOffset.StartOffset"/> for a commit of a message that is sent after the consumer has left.</summary>
-    internal long? FindStartOffset(Message message) =>
-        Array.Find(_partitions.ToArray(), each => each.Partition == new PartitionRef(message.Topic, message.Partition))
-            ?.At(message.Offset + 1).StartOffset;
+    /// <inheritdoc cref="OffsetCommitter.FindOwner"/>
+    internal OwnedPartition? FindOwner(Message message) => _committer.FindOwner(message);
 
     /// <summary>A node accepts another topic than that of a declared queue if the queue already reads it, or if the node is older.</summary>
     private static async Task<string?> FindTopicWarningAsync(
@@ -336,9 +334,9 @@ public sealed class GroupConsumer : IWiberConsumer
         _queue?.CommitAsync(cancellationToken) ?? _committer.CommitAsync(cancellationToken);
 
     /// <summary>
-    /// Commits a message and all earlier messages of its partition, whether or not they were processed. Use it for manual
-    /// commits, with <see cref="GroupConsumerOptions.CommitInterval"/> set to null. In a queue, it acknowledges only this
-    /// message, which must be the delivered instance, and can be called from any thread.
+    /// Finishes only this message, from any thread. Use it for manual commits, with <see cref="GroupConsumerOptions.CommitInterval"/>
+    /// set to null. A group advances to the first unfinished message of the partition, and that message and all later ones are
+    /// redelivered to the next consumer. In a queue, the message must be the delivered instance.
     /// </summary>
     /// <exception cref="WiberApiException">
     /// The partition was reassigned to another member (<c>not_owner</c>), or the commit was not confirmed in time, in which

@@ -159,6 +159,7 @@ internal sealed class MessageHandout(
             }
 
             next.Owner.HandOut();
+            next.Owner.Finished.NoteDelivery(next.Message.Offset);
             next.Message.Attempt = next.Owner.AttemptAt(next.Message.Offset);
             _unfinished = next;
             return true;

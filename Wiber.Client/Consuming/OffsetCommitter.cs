@@ -33,19 +33,30 @@ internal sealed class OffsetCommitter(MemberRequests requests, GroupConsumerOpti
     public Task CommitLastAsync(OwnedPartition[] ending, CancellationToken cancellationToken) =>
         Interval is null ? Task.CompletedTask : CommitAsync(ending, cancellationToken);
 
-    /// <summary>Commits a message and those before it in its partition.</summary>
+    /// <summary>Returns the partition of a message, or null if the consumer has lost it since the delivery.</summary>
+    public OwnedPartition? FindOwner(Message message) => Array.Find(
+        partitions.ToArray(),
+        each => each.Partition == new PartitionRef(message.Topic, message.Partition)
+            && (message.Origin is not AssignmentOrigin origin || origin == each.Origin));
+
+    /// <summary>Finishes a message, and commits its partition up to the first unfinished one.</summary>
     /// <exception cref="WiberApiException">The partition is another one's, or it was not confirmed in time.</exception>
     public async Task CommitAsync(Message message, CancellationToken cancellationToken)
     {
-        OwnedPartition? owner = partitions.ToArray().FirstOrDefault(
-            each => each.Partition == new PartitionRef(message.Topic, message.Partition));
-        if (owner is null || (message.Origin is AssignmentOrigin origin && origin != owner.Origin))
+        OwnedPartition owner = FindOwner(message) ?? throw NotOwner(message);
+        if (options.CommitInterval is not null)
         {
-            throw NotOwner(message);
+            owner.Finished.SkipTo(owner.Done ?? 0);
+        }
+
+        long finished = owner.Finished.Finish(message.Offset, message.Offset + 1);
+        if (finished <= message.Offset)
+        {
+            return;
         }
 
         await MakeSafeAsync(cancellationToken).ConfigureAwait(false);
-        CommitOffset commit = owner.At(message.Offset + 1);
+        CommitOffset commit = owner.At(finished);
         CommitAnswer answer = await SendAsync(owner.JoinedAt, [commit], cancellationToken).ConfigureAwait(false);
         if (answer.Refused.Count > 0)
         {

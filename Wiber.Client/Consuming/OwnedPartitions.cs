@@ -177,6 +177,9 @@ internal sealed class OwnedPartition(AssignedPartition assigned, long joinedAt, 
     /// <summary>Everything before it is worked on; null if nothing of this partition was yet.</summary>
     public long? Done { get; private set; }
 
+    /// <summary>The messages that were committed one by one.</summary>
+    public FinishedRanges Finished { get; private init; } = new();
+
     /// <summary>Everything before it was fetched, and may wait to be handed out; null if that is not known yet.</summary>
     public long? Fetched { get; private set; }
 
@@ -272,6 +275,7 @@ internal sealed class OwnedPartition(AssignedPartition assigned, long joinedAt, 
             Origin = Origin,
             Committed = Committed,
             Done = Done,
+            Finished = Finished,
             _skippedBefore = _skippedBefore,
             _toNote = Math.Max(_toNote, 1),
         };
@@ -300,7 +304,11 @@ internal sealed class OwnedPartition(AssignedPartition assigned, long joinedAt, 
     }
 
     /// <summary>A commit was answered.</summary>
-    public void NoteCommitted(long offset) => Committed = Math.Max(offset, Committed ?? 0);
+    public void NoteCommitted(long offset)
+    {
+        Committed = Math.Max(offset, Committed ?? 0);
+        Finished.SkipTo(offset);
+    }
 
     /// <summary>What to commit, if there is anything new.</summary>
     public CommitOffset? ToCommit() => FindDone() is { } done && done > (Committed ?? -1) ? At(done) : null;

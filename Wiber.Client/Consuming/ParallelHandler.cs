@@ -49,6 +49,11 @@ internal sealed class ParallelHandler(
         {
             lock (partitions.Gate)
             {
+                if (next.IsFor(group))
+                {
+                    next.Owner.Finished.NoteDelivery(next.Message.Offset);
+                }
+
                 next.Owner.Window!.Add(new PendingMessage(next), _ready.Writer);
             }
         }

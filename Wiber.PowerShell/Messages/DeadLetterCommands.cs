@@ -14,7 +14,8 @@ namespace Wiber.PowerShell.Messages;
 /// Dead letters are stored in a separate topic, by default the name of the original topic followed by .dead. Each contains the original
 /// message, the failure reason and the original position. Use Restore-WiberDeadLetter to republish them.
 ///
-/// A piped topic, group, queue, handler, job or message selects its own dead letters in the default dead-letter topics.
+/// The name of a topic or queue, or a piped topic, group, queue, handler, job or message, selects its own dead letters in the default
+/// dead-letter topics.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberDeadLetter orders.dead</code>
@@ -46,9 +47,8 @@ public sealed class GetWiberDeadLetterCommand : MessageReadCommand
         }
         else if (!WriteLetters(connection, group: null) && FindDeadTopics(connection, [Topic]) is [var deadTopic])
         {
-            WriteWarning(Await(token => OwnTopics.ReadAsync(connection.Client, token)).FindQueue(Topic) is { } queue
-                ? $"{queue} is a queue. To list its dead jobs, run Get-WiberJob {queue} -State Dead."
-                : $"The messages that failed in topic {Topic} are in another topic. Run Get-WiberDeadLetter {deadTopic}.");
+            Topic = deadTopic;
+            WriteLetters(connection, group: null);
         }
     });
 
@@ -58,7 +58,10 @@ public sealed class GetWiberDeadLetterCommand : MessageReadCommand
         string[] topics = FindDeadTopics(connection, input.FindTopics());
         if (topics.Length == 0 && input.Find("Dead") is > 0L)
         {
-            WriteWarning($"Queue {group} has no default dead-letter topic. Run Get-WiberDeadLetter with the topic that its workers use.");
+            throw CommandException.InvalidArgument(
+                $"queue {group} has dead jobs, but no default dead-letter topic; specify the topic that its workers use",
+                "Run Get-WiberDeadLetter with the name of the dead-letter topic.",
+                group);
         }
 
         // A piped topic can itself be a dead-letter topic, under any name.
@@ -158,9 +161,12 @@ public sealed class RestoreWiberDeadLetterCommand : ClusterCommand
 
         // The ID remains, so that a repeated call is deduplicated.
         letter = letter with { Message = MessageEdits.Apply(each) with { Id = each.Id } };
-        if (Await(token => connection.Client.FindSendBackWarningAsync(letter, token)) is { } warning)
+        if (Await(token => connection.Client.FindSendBackWarningAsync(letter, token)) is not null)
         {
-            WriteWarning(warning);
+            throw CommandException.InvalidArgument(
+                $"{each.Topic}[{each.Partition}]@{each.Offset} is the letter of a cancelled job; to run it anyway, use Start-WiberJob",
+                "Start a new job with the letter's payload.",
+                each);
         }
 
         SentBackLetter sent = Await(token => connection.Client.SendBackAsync(letter, token));

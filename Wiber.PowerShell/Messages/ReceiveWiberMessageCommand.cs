@@ -20,24 +20,22 @@ namespace Wiber.PowerShell.Messages;
 /// until the pipeline is stopped. It continues through node failures without losing or repeating a message, and waits for the topic if it
 /// does not exist yet.
 ///
-/// With -Group, the cmdlet shares the partitions with the other members of the group, resumes from the committed offsets, and commits
-/// automatically. A message counts as processed when the pipeline requests the next one, or has taken the last one it needs. If the
-/// pipeline fails or is stopped while it processes a message, that message is redelivered to the group. Without -Wait, the cmdlet returns
-/// when the group has no more messages to consume.
+/// With -Group, the cmdlet shares the partitions with the other members of the group, and resumes from the committed offsets. Without
+/// -Wait, it returns when the group has no more messages to consume.
 ///
 /// With -Queue, the cmdlet does the same as a worker of a queue: any number of workers share the messages, even of one partition,
 /// and only messages with the same key keep their order. Without -Wait, it returns when the queue has no message for it.
 ///
-/// If the same pipeline publishes to another topic, those messages are acknowledged before the source message is committed. If one is
-/// rejected, the consumer stops. With -ManualCommit, messages are committed only when you call $_.Commit().
+/// If every later command finishes one message before it takes the next, as ForEach-Object and Send-WiberMessage do, the messages are
+/// committed one by one. Otherwise they are committed when the whole pipeline has ended without an error, which rules out -Queue and an
+/// endless -Wait. An error, a skipped action or Ctrl+C stops the cmdlet, and the uncommitted messages are redelivered.
 ///
-/// ForEach-Object -Parallel requests messages before it has processed them. Use -ManualCommit with it, and call $_.Commit() as the last
-/// statement of its script block. A foreach statement collects all messages first, so they are committed before its body runs. The
-/// cmdlet warns in both cases.
+/// To receive messages into a variable, parentheses or a foreach statement, add -ManualCommit and call Commit() on each one, or add
+/// -AtMostOnce.
 ///
 /// A dry run commits nothing: with -WhatIf on this cmdlet, on the calling function or on a later command of the pipeline, the cmdlet
 /// returns the messages after the committed offsets without joining the group or waiting. In a queue, these can include jobs that
-/// finished out of order. If you decline a confirmation, the cmdlet stops, and the current message is redelivered.
+/// finished out of order.
 /// </remarks>
 /// <example>
 /// <code>Receive-WiberMessage chat</code>
@@ -53,12 +51,12 @@ namespace Wiber.PowerShell.Messages;
 /// Reads messages in the order of their sender timestamps instead of the order in which they were stored.
 /// </example>
 /// <example>
-/// <code>Receive-WiberMessage orders -Group billing -MaxMessages 100 | ForEach-Object Payload</code>
+/// <code>Receive-WiberMessage orders -Group billing -MaxMessages 100 | ForEach-Object { "billed $($_.Payload)" }</code>
 /// Consumes up to 100 messages that the group has not processed yet.
 /// </example>
 /// <example>
-/// <code>Receive-WiberMessage orders -Group audit -ManualCommit | ForEach-Object { if ($_.Offset -ge 0) { $_.Commit() } }</code>
-/// Decides for each message whether to commit it.
+/// <code>foreach ($order in Receive-WiberMessage orders -Group audit -ManualCommit) { $order.Payload; $order.Commit() }</code>
+/// Collects the messages, and commits each one after it is processed.
 /// </example>
 /// <example>
 /// <code>Receive-WiberMessage orders -Queue packing -ManualCommit | ForEach-Object -Parallel { $_.Payload; $_.Commit() }</code>
@@ -86,8 +84,9 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     // Of a consumer that stays in its group until the parallel script blocks downstream have finished.
     private ManualCommits? _lingering;
 
-    // Leaving a queue releases its unacknowledged jobs, so with -ManualCommit the workers stay until the pipeline ends.
-    private readonly List<GroupConsumer> _workers = [];
+    // Consumers that stay until the pipeline ends. Leaving would release their unacknowledged jobs, or their partitions.
+    private readonly List<GroupConsumer> _staying = [];
+    private DeferredCommit? _deferred;
     private ParallelThrottle? _throttle;
     private CommitGuard? _guard;
 
@@ -167,7 +166,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public object SessionTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Disables automatic commits. Call $_.Commit() to commit a message.</summary>
+    /// <summary>Disables automatic commits. Call $_.Commit() on each message that is done.</summary>
     [Parameter(ParameterSetName = InGroup)]
     [Parameter(ParameterSetName = InQueue)]
     public SwitchParameter ManualCommit { get; set; }
@@ -175,6 +174,23 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     /// <summary>Commits each message before it enters the pipeline, so that it is never redelivered to the group.</summary>
     [Parameter(ParameterSetName = InGroup)]
     public SwitchParameter AtMostOnce { get; set; }
+
+    internal override void Begin()
+    {
+        base.Begin();
+        if ((Queue ?? Group) is null)
+        {
+            return;
+        }
+
+        // The begin blocks of later commands can already fail.
+        EngineInternals.Require(EngineFeatures.Consumers);
+        _guard = new CommitGuard(this);
+        if (!ManualCommit)
+        {
+            _guard.Watch(includesErrors: !AtMostOnce);
+        }
+    }
 
     internal override void ProcessInput() => Guard(Topic, () =>
     {
@@ -184,20 +200,18 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             return;
         }
 
-        EngineInternals.Require(EngineFeatures.Consumers);
         RequireNoFilter();
         if (Queue is not null)
         {
             ConsumerRules.RequireQueueStart((FetchStart?)From ?? FetchStart.Earliest);
         }
 
-        _guard ??= new CommitGuard(this);
         if (ScriptSwitches.IsWhatIf(this))
         {
             ShouldConsume();
             Preview(name);
         }
-        else if (_guard.FindWhatIfCommand() is { } command)
+        else if (_guard!.FindWhatIfCommand() is { } command)
         {
             WriteWarning(
                 $"Nothing is committed, because {command} has -WhatIf. To commit anyway, add -WhatIf:$false to Receive-WiberMessage.");
@@ -209,10 +223,14 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         }
     });
 
+    internal override void End() => _deferred?.HasEnded = true;
+
     internal override void DisposeConnections()
     {
+        _guard?.Dispose();
+        _deferred?.Finish(_staying);
         LeaveLingering();
-        Task.Run(() => Task.WhenAll(_workers.Select(each => each.CloseAsync(FindCloseTimeout()).AsTask())))
+        Task.Run(() => Task.WhenAll(_staying.Select(each => each.CloseAsync(FindCloseTimeout()).AsTask())))
             .GetAwaiter().GetResult();
         base.DisposeConnections();
     }
@@ -277,11 +295,10 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
     private void Consume()
     {
-        if (!ManualCommit && !AtMostOnce && _guard!.CollectsFirst)
+        bool isEndless = Wait && Timeout is null && MaxMessages is null;
+        if (!ManualCommit && !AtMostOnce && CommitPlan.CommitsAtEnd(this, _guard!, Queue is not null, isEndless))
         {
-            WriteWarning(
-                "All messages are collected and committed before the loop processes the first one, so they are lost if it stops or "
-                + "fails. Pipe them directly instead: Receive-WiberMessage ... | ForEach-Object { ... }");
+            _deferred ??= new DeferredCommit(this, _guard!);
         }
 
         if (Queue is null)
@@ -296,13 +313,6 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
     private GroupConsumer Join(ClusterConnection connection)
     {
-        if (EngineInternals.FindParallel(CommandRuntime) is not null && !ManualCommit && !AtMostOnce)
-        {
-            WriteWarning(
-                "ForEach-Object -Parallel takes messages before it processes them, so they are committed too early and are lost if the "
-                + "pipeline stops or fails. Add -ManualCommit, and call $_.Commit() as the last statement of the script block.");
-        }
-
         (string name, string topic) = (Queue ?? Group!, Topic);
         var options = new GroupConsumerOptions
         {
@@ -312,7 +322,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             Start = (FetchStart?)From ?? FetchStart.Earliest,
             SessionTimeout = (TimeSpan)SessionTimeout,
             Delivery = AtMostOnce ? Delivery.AtMostOnce : Delivery.AtLeastOnce,
-            CommitInterval = ManualCommit ? null : TimeSpan.FromSeconds(1),
+            CommitInterval = ManualCommit || _deferred is not null ? null : TimeSpan.FromSeconds(1),
             BeforeCommit = token => OpenSenders.FlushAsync(_session, token),
             OnNoPartitions = () => Warn(ConsumerRules.NoPartitionsWarning(name, topic)),
             OnStall = reason => Warn(reason ?? "the consumer has recovered"),
@@ -352,7 +362,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         {
             if (ManualCommit)
             {
-                _workers.Add(worker);
+                _staying.Add(worker);
             }
             else
             {
@@ -371,7 +381,8 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         bool isParallel = EngineInternals.FindParallel(CommandRuntime) is not null;
         ClusterConnection connection = Connect();
         GroupConsumer consumer = Join(connection);
-        ManualCommits? commits = ManualCommit ? new ManualCommits(consumer, () => connection.Reopen(warn: null), isParallel) : null;
+        ManualCommits? commits = ManualCommit ? new ManualCommits(consumer, () => connection.Reopen(warn: null)) : null;
+        bool needsStart = (FetchStart?)From == FetchStart.Latest && (ManualCommit || _deferred is not null);
         try
         {
             Announce(consumer);
@@ -381,18 +392,16 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
                     IdleTimeout,
                     Wait || Timeout is not null ? null : ending => GroupEnd.IsReachedAsync(connection.Client, consumer, ending),
                     token),
-                message => new WiberGroupMessage(
-                    message,
-                    AsJson,
-                    connection.ConfigOrAddresses,
-                    consumer.Group,
-                    consumer.Member,
-                    commits?.Track(message)),
+                Wrap,
                 consumer.MarkDone);
         }
         finally
         {
-            if (commits is not null && isParallel)
+            if (_deferred is not null)
+            {
+                _staying.Add(consumer);
+            }
+            else if (commits is not null && isParallel)
             {
                 _lingering = commits;
             }
@@ -400,6 +409,19 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             {
                 Await(_ => commits?.LeaveAsync(FindCloseTimeout()) ?? consumer.CloseAsync(FindCloseTimeout()).AsTask());
             }
+        }
+
+        WiberMessage Wrap(Message message)
+        {
+            // Nothing is processed yet, so this stores only the start. The next consumer would otherwise start at a later end.
+            if (needsStart)
+            {
+                needsStart = false;
+                Await(token => consumer.CommitAsync(token));
+            }
+
+            return new WiberGroupMessage(
+                message, AsJson, connection.ConfigOrAddresses, consumer.Group, consumer.Member, commits?.Track(message));
         }
     }
 
@@ -422,17 +444,18 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             }
             catch (PipelineStoppedException) when (EngineInternals.IsSatisfied(CommandRuntime))
             {
-                if (guard?.Allows(message) != false)
+                if (guard?.Check(message, isProcessed: _deferred is null) is null)
                 {
                     markDone?.Invoke();
+                    _deferred?.HasEnded = true;
                 }
 
                 throw;
             }
 
-            if (guard?.Allows(message) == false)
+            if (guard?.Check(message, isProcessed: _deferred is null) is { } error)
             {
-                break;
+                throw error;
             }
 
             if (++count >= MaxMessages)

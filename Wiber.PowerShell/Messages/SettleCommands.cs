@@ -7,7 +7,10 @@ using Wiber.PowerShell.Pipeline;
 namespace Wiber.PowerShell.Messages;
 
 /// <summary>Commits a message that was received with -ManualCommit.</summary>
-/// <remarks>The cmdlet is equivalent to $_.Commit(), which Constrained Language Mode does not allow.</remarks>
+/// <remarks>
+/// The cmdlet is equivalent to $_.Commit(), which Constrained Language Mode does not allow. It finishes only this message: a group
+/// advances to the first unfinished message of the partition.
+/// </remarks>
 /// <example>
 /// <code>Receive-WiberMessage orders -Queue packing -ManualCommit | ForEach-Object { $_.Payload; Complete-WiberMessage $_ }</code>
 /// Acknowledges each job after it is processed.

@@ -201,9 +201,8 @@ public sealed class WiberGroupMessage : WiberMessage
     }
 
     /// <summary>
-    /// Commits this message and the earlier ones of its partition. Requires Receive-WiberMessage -ManualCommit. In ForEach-Object
-    /// -Parallel or a thread job, it marks only this message as finished, and the group advances to the first unfinished message.
-    /// In a queue, it acknowledges only this message, and must be called before the pipeline ends.
+    /// Finishes only this message. Requires Receive-WiberMessage -ManualCommit. A group advances to the first unfinished message of the
+    /// partition. In a queue, it must be called before the pipeline ends.
     /// </summary>
     /// <exception cref="InvalidOperationException">The cmdlet commits by itself.</exception>
     /// <exception cref="WiberApiException">Refused, or not confirmed in time; it may be said again.</exception>

@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Management.Automation;
 using System.Management.Automation.Language;
+using System.Management.Automation.Runspaces;
 using System.Runtime.CompilerServices;
 
 namespace Wiber.PowerShell.Pipeline;
@@ -10,6 +11,22 @@ internal static class CallSite
 {
     /// <summary>The result for each call, so that a cmdlet in a loop parses its script once.</summary>
     private static readonly ConditionalWeakTable<IScriptExtent, Ast?> Loops = [];
+
+    private static readonly ConditionalWeakTable<IScriptExtent, CommandAst[]> Calls = [];
+
+    /// <summary>Returns the calls in a statement, and those that have it as an argument.</summary>
+    public static CommandAst[] FindCalls(IScriptExtent position) => Calls.GetValue(position, ParseCalls);
+
+    /// <summary>Returns the calls of a command in the statement that the calling thread's script is running.</summary>
+    public static IEnumerable<CommandAst> FindRunningCalls(string name) =>
+        Runspace.DefaultRunspace.Debugger.GetCallStack().Take(1).SelectMany(frame => FindCalls(frame.Position))
+            .Where(call => call.GetCommandName()?.Equals(name, StringComparison.OrdinalIgnoreCase) != false);
+
+    /// <summary>Whether a call's pipeline ends in Out-Null or a file, neither of which PowerShell runs as one of its commands.</summary>
+    public static bool IsRedirected(InvocationInfo invocation) =>
+        EngineInternals.PositionOf(invocation) is { } call && FindPipeline(call)?.PipelineElements[^1] is CommandAst last
+        && (string.Equals(last.GetCommandName(), "Out-Null", StringComparison.OrdinalIgnoreCase)
+            || last.Redirections.Any(each => each.FromStream is RedirectionStream.Output or RedirectionStream.All));
 
     /// <summary>Finds a loop over the cmdlet's output that starts only after the cmdlet has ended.</summary>
     /// <returns>The loop, or null if there is none.</returns>
@@ -76,6 +93,21 @@ internal static class CallSite
         LabeledStatementAst loopOrSwitch when loopOrSwitch.Condition != node => false,
         _ => IsOutsideBranches(node.Parent, statement),
     };
+
+    private static CommandAst[] ParseCalls(IScriptExtent position)
+    {
+        Ast script = Parser.ParseInput(position.StartScriptPosition.GetFullScript() ?? "", out _, out _);
+        Ast block = script.FindAll(ast => ast is NamedBlockAst && Contains(ast.Extent, position), searchNestedScriptBlocks: true)
+            .LastOrDefault() ?? script;
+        return
+        [
+            .. block.FindAll(ast => Contains(ast.Extent, position) || Contains(position, ast.Extent), searchNestedScriptBlocks: false)
+                .OfType<CommandAst>(),
+        ];
+
+        static bool Contains(IScriptExtent outer, IScriptExtent inner) =>
+            outer.StartOffset <= inner.StartOffset && inner.EndOffset <= outer.EndOffset;
+    }
 
     private static PipelineAst? FindPipeline(IScriptExtent call) =>
         Parser.ParseInput(call.StartScriptPosition.GetFullScript() ?? "", out _, out _)

@@ -40,7 +40,7 @@ internal static class EngineInternals
     private static readonly MemberInfo? Position = Find(Core + "InvocationInfo", "ScriptPosition", Consumers | Handlers);
     private static readonly MemberInfo? Error = Find(Core + "Internal.PipelineProcessor", "_firstTerminatingError", Consumers | Handlers);
     private static readonly MemberInfo? Commands = Find(Core + "Internal.PipelineProcessor", "_commands", Handlers);
-    private static readonly MemberInfo? Context = Find(Core + "Runspaces.Runspace", "ExecutionContext", Handlers);
+    private static readonly MemberInfo? Context = Find(Core + "Runspaces.Runspace", "ExecutionContext", Consumers | Handlers);
     private static readonly MemberInfo? CurrentProcessor = Find(Core + "ExecutionContext", "CurrentCommandProcessor", Handlers);
     private static readonly MemberInfo? RunningPipeline = Find(Core + "Runspaces.Runspace", "GetCurrentlyRunningPipeline", Handlers);
     private static readonly MemberInfo? Stopper = Find(Core + "Runspaces.LocalPipeline", "_stopper", Handlers);
@@ -48,7 +48,7 @@ internal static class EngineInternals
     private static readonly MemberInfo? StopperStack = Find(Core + "Runspaces.PipelineStopper", "_stack", Handlers);
     private static readonly MemberInfo? Stop = Find(Core + "Runspaces.PipelineStopper", "Stop", Handlers);
     private static readonly MemberInfo? NativeProcess = Find(Core + "NativeCommandProcessor", "_nativeProcess", Handlers);
-    private static readonly MemberInfo? State = Find(Core + "ExecutionContext", "SessionState", Handlers);
+    private static readonly MemberInfo? State = Find(Core + "ExecutionContext", "SessionState", Consumers | Handlers);
     private static readonly MemberInfo? TopState = Find(Core + "ExecutionContext", "TopLevelSessionState", Handlers);
     private static readonly MemberInfo? GlobalScope = Find(Core + "SessionStateInternal", "GlobalScope", Handlers);
     private static readonly MemberInfo? Variables = Find(Core + "SessionStateScope", "Variables", Handlers);
@@ -122,25 +122,24 @@ internal static class EngineInternals
         Equals(Read(command.CommandRuntime, Response), ((FieldInfo)NoToAll!).GetValue(null));
 
     /// <summary>Whether the pipeline ends because a command such as Select-Object -First has enough, not by an error or Ctrl+C.</summary>
-    public static bool IsSatisfied(ICommandRuntime runtime) =>
-        UpstreamStop!.DeclaringType!.IsInstanceOfType(((ExceptionDispatchInfo?)Read(runtime, Processor, Error))?.SourceException);
+    public static bool IsSatisfied(ICommandRuntime runtime) => FindProcessors(runtime).Any(each =>
+        UpstreamStop!.DeclaringType!.IsInstanceOfType(((ExceptionDispatchInfo?)Read(each, Runtime, Processor, Error))?.SourceException));
+
+    /// <summary>Whether a cmdlet's terminating error or Ctrl+C has ended the pipeline.</summary>
+    public static bool HasFailed(ICommandRuntime runtime) => Read(runtime, Processor, Error) is not null;
 
     /// <summary>
     /// Returns the cmdlet that receives a cmdlet's output, or null if a variable, a function or a program does.
     /// </summary>
     public static PSCmdlet? FindReceiver(ICommandRuntime runtime) => Read(runtime, OutputPipe, Downstream, Command) as PSCmdlet;
 
-    /// <summary>Returns the cmdlets that a cmdlet's output reaches, also through the function or script that calls it.</summary>
-    public static IEnumerable<PSCmdlet> FindDownstream(ICommandRuntime runtime)
-    {
-        for (object? next = Read(runtime, OutputPipe, Downstream); next is not null; next = Read(next, Runtime, OutputPipe, Downstream))
-        {
-            if (Read(next, Command) is PSCmdlet cmdlet)
-            {
-                yield return cmdlet;
-            }
-        }
-    }
+    /// <summary>Returns the commands that a cmdlet's output reaches, also through the function or script that calls it.</summary>
+    public static IEnumerable<PipelineStage> FindStages(ICommandRuntime runtime) => FindProcessors(runtime).Select(each =>
+        new PipelineStage(Read(each, Command) as PSCmdlet, $"{each}", Read(each, Runtime, Processor) != Read(runtime, Processor)));
+
+    /// <summary>Returns the cmdlets and advanced functions among <see cref="FindStages"/>.</summary>
+    public static IEnumerable<PSCmdlet> FindDownstream(ICommandRuntime runtime) =>
+        FindProcessors(runtime).Select(each => Read(each, Command)).OfType<PSCmdlet>();
 
     /// <summary>Returns the ForEach-Object -Parallel that a cmdlet's output reaches, or null.</summary>
     public static PSCmdlet? FindParallel(ICommandRuntime runtime) => FindDownstream(runtime)
@@ -199,6 +198,14 @@ internal static class EngineInternals
         }
     }
 
+    private static IEnumerable<object> FindProcessors(ICommandRuntime runtime)
+    {
+        for (object? next = Read(runtime, OutputPipe, Downstream); next is not null; next = Read(next, Runtime, OutputPipe, Downstream))
+        {
+            yield return next;
+        }
+    }
+
     private static MemberInfo? Find(string type, string name, EngineFeatures features)
     {
         const BindingFlags Any = BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
@@ -223,6 +230,12 @@ internal static class EngineInternals
 
     private static IEnumerable<object> ReadAll(object owner, MemberInfo? list) => ((IEnumerable?)Read(owner, list))?.Cast<object>() ?? [];
 }
+
+/// <summary>A command that receives a cmdlet's output.</summary>
+/// <param name="Cmdlet">Null for a program, and for a function or script without CmdletBinding.</param>
+/// <param name="Text">Its name, or the text of a script block.</param>
+/// <param name="IsOuter">Whether it belongs to the pipeline of a caller, which ends after the cmdlet's own.</param>
+internal sealed record PipelineStage(PSCmdlet? Cmdlet, string Text, bool IsOuter);
 
 /// <summary>The features that need private members of PowerShell.</summary>
 [Flags]

@@ -9,16 +9,14 @@ namespace Wiber.PowerShell.Pipeline;
 /// </summary>
 /// <param name="script">The script block.</param>
 /// <param name="name">The switch.</param>
-/// <param name="cmdlet">Provides the variables for a form such as <c>-WhatIf:$dryRun</c>.</param>
+/// <param name="cmdlet">Provides the commands and default parameter values.</param>
 internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
 {
     public const string WhatIf = "WhatIf";
     public const string Confirm = "Confirm";
 
-    private Ast[]? _arguments;
-
-    /// <summary>Whether the block has just run in the cmdlet's scope, so the variables that it assigns have their real values.</summary>
-    public bool HasRun { get; init; }
+    /// <summary>Whether the script is a call that is about to run, so that its variables have their real values.</summary>
+    public bool IsRunning { get; init; }
 
     /// <summary>Returns the value of a switch of the cmdlet itself, or null if it is not specified.</summary>
     public static bool? ReadOwn(PSCmdlet cmdlet, string name) =>
@@ -36,28 +34,46 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
             .Where(calls => calls.All(call => call.CommandElements.Any(Sets)) && calls.Any(call => call.CommandElements.Any(Applies)))
             .Select(calls => calls.Key);
 
-    /// <summary>Whether $WhatIfPreference, a splat or an argument currently sets the switch. Cheap enough for each message.</summary>
-    public bool IsSetByVariable()
+    /// <summary>
+    /// Returns the value of the switch in a running call, or null if it is not specified. An argument that cannot be evaluated
+    /// without side effects counts as true.
+    /// </summary>
+    public bool? ReadCall()
     {
-        _arguments ??=
-        [
-            .. script.FindAll(
-                ast => ast is CommandParameterAst { Argument: not null } or VariableExpressionAst { Splatted: true },
-                searchNestedScriptBlocks: true),
-        ];
-        return IsWhatIf(cmdlet) || (Array.Exists(_arguments, Sets) && FindCommands().Any());
+        var call = (CommandAst)script;
+        foreach (CommandElementAst element in call.CommandElements)
+        {
+            if (element is CommandParameterAst parameter && IsSwitch(parameter))
+            {
+                return parameter.Argument is not { } value || !IsReadable(value) || Test(value) is true;
+            }
+
+            if (element is VariableExpressionAst { Splatted: true } && (Evaluate(element) as IDictionary)?[name] is { } splatted)
+            {
+                return LanguagePrimitives.IsTrue(splatted);
+            }
+        }
+
+        return HasDefault(call) ? true : null;
     }
+
+    private static bool IsReadable(Ast? expression) => expression switch
+    {
+        ParenExpressionAst inner => IsReadable(inner.Pipeline.GetPureExpression()),
+        UnaryExpressionAst { TokenKind: TokenKind.Not or TokenKind.Exclaim } negation => IsReadable(negation.Child),
+        MemberExpressionAst { Member: StringConstantExpressionAst } access and not InvokeMemberExpressionAst => IsReadable(access.Expression),
+        _ => expression is VariableExpressionAst or ConstantExpressionAst,
+    };
 
     private static bool Matches(string text, string other) => text.Equals(other, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>A bare -WhatIf in a branch that may never run is not a dry run of the whole block.</summary>
     private bool Applies(Ast element) =>
-        Sets(element) && (name == Confirm || element is not CommandParameterAst { Argument: null } || Runs(element) is true);
+        Sets(element) && (element is not CommandParameterAst { Argument: null } || Runs(element) is true);
 
     private bool Sets(Ast element) => element switch
     {
-        CommandParameterAst parameter => (Matches(parameter.ParameterName, name) || IsAlias(parameter))
-            && (parameter.Argument is null || Test(parameter.Argument) is true),
+        CommandParameterAst parameter => IsSwitch(parameter) && (parameter.Argument is null || Test(parameter.Argument) is true),
         VariableExpressionAst { Splatted: true } => Evaluate(element) is IDictionary table && LanguagePrimitives.IsTrue(table[name]),
         StringConstantExpressionAst { Parent: CommandAst call } => call.CommandElements[0] == element && HasDefault(call),
         _ => false,
@@ -94,8 +110,10 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
         return false;
     }
 
+    private bool IsSwitch(CommandParameterAst parameter) => Matches(parameter.ParameterName, name) || IsAlias(parameter);
+
     /// <summary>Excludes programs, as in grep -wi and tar -cf.</summary>
-    private bool IsAlias(CommandParameterAst parameter) => Matches(parameter.ParameterName, name == WhatIf ? "wi" : "cf")
+    private bool IsAlias(CommandParameterAst parameter) => (name, parameter.ParameterName.ToUpperInvariant()) is (WhatIf, "WI") or (Confirm, "CF")
         && (parameter.Parent as CommandAst)?.GetCommandName() is { } command
         && cmdlet.InvokeCommand.GetCommand(command, CommandTypes.All) is not (null or ApplicationInfo);
 
@@ -127,12 +145,17 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
         return isInAll ? true : branch == choice.ElseClause ? isReached : isTaken;
     }
 
-    private bool? Test(Ast? expression) => Evaluate(expression) is { } value ? LanguagePrimitives.IsTrue(value) : null;
+    private bool? Test(Ast? expression)
+    {
+        object? value = Evaluate(expression);
+        return value is not null || IsRunning ? LanguagePrimitives.IsTrue(value) : null;
+    }
 
     /// <summary>Returns null for an expression that could have side effects, or differ between messages.</summary>
     private object? Evaluate(Ast? expression) => expression switch
     {
-        VariableExpressionAst { VariablePath.UserPath: var path } when !Varies(path) => cmdlet.GetVariableValue(path),
+        VariableExpressionAst { VariablePath.UserPath: var path } when !Varies(path) => EngineInternals.CurrentSession.PSVariable.GetValue(path),
+        ConstantExpressionAst constant => constant.Value,
         UsingExpressionAst captured => Evaluate(captured.SubExpression),
         ParenExpressionAst inner => Evaluate(inner.Pipeline.GetPureExpression()),
         UnaryExpressionAst { TokenKind: TokenKind.Not or TokenKind.Exclaim } negation => !Test(negation.Child),
@@ -142,7 +165,7 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
     };
 
     /// <summary>The session's value of such a variable is left from an outer pipeline or an earlier run.</summary>
-    private bool Varies(string variable) => variable == "_" || Matches(variable, "PSItem") || (!HasRun && script.Find(
+    private bool Varies(string variable) => !IsRunning && (variable == "_" || Matches(variable, "PSItem") || script.Find(
         ast => ((ast as AssignmentStatementAst)?.Left ?? (ast.Parent as ForEachStatementAst)?.Variable) is VariableExpressionAst target
             && Matches(target.VariablePath.UserPath, variable),
         searchNestedScriptBlocks: true) is not null);

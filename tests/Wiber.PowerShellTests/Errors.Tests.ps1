@@ -80,7 +80,7 @@ Describe 'An error' {
     }
 
     It 'of <_> names the file and the remedy if the local cluster is stopped' -ForEach @(
-        'Get-WiberTopic', 'Send-WiberMessage a b', 'Receive-WiberMessage a', 'Receive-WiberMessage a -Group g', 'Get-WiberTime'
+        'Get-WiberTopic', 'Send-WiberMessage a b', 'Receive-WiberMessage a', 'Receive-WiberMessage a -Group g -ManualCommit', 'Get-WiberTime'
         'Register-WiberHandler a { } -Group g', 'Wait-WiberCluster -Timeout 0'
     ) {
         $command = "$_ -Config `$env:WIBER_TEST_DOWN -RequestTimeout 100ms -ErrorAction Stop"
@@ -263,7 +263,7 @@ Describe 'Binding' {
             Get-WiberTopic jobs | Get-WiberHandler | Unregister-WiberHandler
             $null = New-WiberTopic two -Partitions 2
             0, 1 | Send-WiberMessage two -Partition { $_ }
-            $null = Receive-WiberMessage two -Group readers
+            Receive-WiberMessage two -Group readers | Out-Null
         }
 
         It 'never passes its name for that of another kind, in any cmdlet' {

@@ -12,23 +12,24 @@ AfterAll {
 Describe 'A member' {
     It 'ends when the group has nothing before it, and the group goes on there' {
         1..5 | Send-WiberMessage tasks
-        (Receive-WiberMessage tasks -Group workers).Payload | Should -Be (1..5)
-        Receive-WiberMessage tasks -Group workers | Should -BeNullOrEmpty
+        (Receive-Committed tasks -Group workers).Payload | Should -Be (1..5)
+        Receive-Committed tasks -Group workers | Should -BeNullOrEmpty
         6..7 | Send-WiberMessage tasks
-        (Receive-WiberMessage tasks -Group workers).Payload | Should -Be 6, 7
+        (Receive-Committed tasks -Group workers).Payload | Should -Be 6, 7
     }
 
     It 'takes no more than -MaxMessages, and the group does not get them again' {
         1..10 | Send-WiberMessage some
-        (Receive-WiberMessage some -Group takers -MaxMessages 3).Payload | Should -Be 1, 2, 3
-        (Receive-WiberMessage some -Group takers -MaxMessages 3).Payload | Should -Be 4, 5, 6
+        (Receive-Committed some -Group takers -MaxMessages 3).Payload | Should -Be 1, 2, 3
+        (Receive-Committed some -Group takers -MaxMessages 3).Payload | Should -Be 4, 5, 6
         (Get-WiberConsumerGroup takers).Lag | Should -Be 4
     }
 
     It 'counts what Select-Object -First took as done' {
         1..4 | Send-WiberMessage picked
-        Receive-WiberMessage picked -Group pickers | Select-Object -First 2 | ForEach-Object Payload | Should -Be 1, 2
-        Receive-WiberMessage picked -Group pickers | ForEach-Object Payload | Should -Be 3, 4
+        Receive-WiberMessage picked -Group pickers | Select-Object -First 2 | ForEach-Object { $_.Payload } -OutVariable taken | Out-Null
+        $taken | Should -Be 1, 2
+        (Receive-Committed picked -Group pickers).Payload | Should -Be 3, 4
     }
 
     It 'gets a message again at which the pipeline failed' {
@@ -40,7 +41,7 @@ Describe 'A member' {
                 }
             }
         } | Should -Throw 'cannot do that'
-        (Receive-WiberMessage fragile -Group careful).Payload | Should -Be 2, 3
+        (Receive-Committed fragile -Group careful).Payload | Should -Be 2, 3
     }
 
     It 'gets a message again at which <Name> failed' -ForEach @(
@@ -62,7 +63,7 @@ Describe 'A member' {
             { Receive-WiberMessage $Topic -Group careful | Stop-Here }
         }
         $pipeline | Should -Throw
-        (Receive-WiberMessage $Topic -Group careful).Payload | Should -Be 1, 2
+        (Receive-Committed $Topic -Group careful).Payload | Should -Be 1, 2
     }
 
     # More than once: which command hears first that the user stops is a matter of chance.
@@ -72,14 +73,14 @@ Describe 'A member' {
         $worker = Start-Pipeline $cluster.Config "Receive-WiberMessage $topic -Group halting$_ -Wait | ForEach-Object { `$_.Payload; if (`$_.Payload -eq '2') { Start-Sleep 60 } }"
         Wait-Until { $worker.Output.Count -ge 2 } 'the second message'
         Stop-Pipeline $worker | Should -BeLessThan (Get-TimeLimit 10000)
-        (Receive-WiberMessage $topic -Group "halting$_").Payload | Should -Be 2, 3
+        (Receive-Committed $topic -Group "halting$_").Payload | Should -Be 2, 3
     }
 
     It 'ends where the last message was deleted' {
         1..3 | Send-WiberMessage shortened
         Remove-WiberMessage shortened 2 -Confirm:$false
-        (Receive-WiberMessage shortened -Group short).Payload | Should -Be 1, 2
-        Receive-WiberMessage shortened -Group short | Should -BeNullOrEmpty
+        (Receive-Committed shortened -Group short).Payload | Should -Be 1, 2
+        Receive-Committed shortened -Group short | Should -BeNullOrEmpty
         (Get-WiberConsumerGroup short).Lag | Should -Be 0
     }
 
@@ -91,8 +92,9 @@ Describe 'A member' {
     It 'does not commit what is refused where the pipeline sends it' {
         New-WiberTopic small -MessageBytesMax 3 | Out-Null
         'one', 'far too long', 'two' | Send-WiberMessage strict-source
-        Receive-WiberMessage strict-source -Group strict | Send-WiberMessage small -ErrorAction SilentlyContinue
-        (Receive-WiberMessage strict-source -Group strict).Payload | Should -Contain 'far too long'
+        try { Receive-WiberMessage strict-source -Group strict | Send-WiberMessage small -ErrorAction SilentlyContinue }
+        catch { $_.FullyQualifiedErrorId | Should -BeLike 'NotCommitted,*' }
+        (Receive-Committed strict-source -Group strict).Payload | Should -Contain 'far too long'
     }
 
     It 'gets nothing again with -AtMostOnce' {
@@ -104,22 +106,22 @@ Describe 'A member' {
             $_.Exception.Message | Should -Be 'cannot do that'
         }
 
-        (Receive-WiberMessage atmost -Group once).Payload | Should -Be 2, 3
+        (Receive-Committed atmost -Group once).Payload | Should -Be 2, 3
     }
 
     It 'commits what $_.Commit() says and nothing else with -ManualCommit' {
         1..4 | Send-WiberMessage manual
-        Receive-WiberMessage manual -Group deciding -ManualCommit | ForEach-Object { if ($_.Offset -eq 1) { $_.Commit() } }
+        Receive-WiberMessage manual -Group deciding -ManualCommit | ForEach-Object { if ($_.Offset -ne 2) { $_.Commit() } }
         $rest = Receive-WiberMessage manual -Group deciding -ManualCommit
         $rest.Payload | Should -Be 3, 4
         $rest[0].Commit()
-        (Receive-WiberMessage manual -Group deciding).Payload | Should -Be 4
+        (Receive-Committed manual -Group deciding).Payload | Should -Be 4
     }
 
     It 'reports the start of its group in a commit after the pipeline has ended' {
         New-WiberTopic finishing -DeleteFinished | Out-Null
         1..2 | Send-WiberMessage finishing
-        (Receive-WiberMessage finishing -Group afterwards -ManualCommit)[1].Commit()
+        (Receive-WiberMessage finishing -Group afterwards -ManualCommit) | Complete-WiberMessage
         (Get-WiberTopic finishing).UnclaimedCount | Should -Be 0
     }
 
@@ -128,19 +130,8 @@ Describe 'A member' {
         $stale = Receive-WiberMessage reborn -Group late -ManualCommit
         Remove-WiberTopic reborn -Confirm:$false
         3..5 | Send-WiberMessage reborn
-        { $stale[1].Commit() } | Should -Throw '*recreated*'
-        (Receive-WiberMessage reborn -Group late).Payload | Should -Be 3, 4, 5
-    }
-
-    It 'warns if ForEach-Object -Parallel follows, unless it commits manually' {
-        function Get-Work { Receive-WiberMessage ahead @args -WarningVariable +script:warnings -WarningAction SilentlyContinue }
-        $script:warnings = @()
-        1..2 | Send-WiberMessage ahead
-        Get-Work -Group sequential | ForEach-Object { }
-        Get-Work -Group manual -ManualCommit | ForEach-Object -Parallel { }
-        $script:warnings | Should -BeNullOrEmpty
-        Get-Work -Group early | Where-Object Payload | ForEach-Object -Parallel { }
-        "$script:warnings" | Should -BeLike '*-ManualCommit*'
+        { $stale[0].Commit() } | Should -Throw '*recreated*'
+        (Receive-Committed reborn -Group late).Payload | Should -Be 3, 4, 5
     }
 
     It 'commits up to the first unfinished message with -ManualCommit in ForEach-Object -Parallel' {
@@ -160,7 +151,7 @@ Describe 'A member' {
             'ForEach-Object { Write-Warning $_; $_ } | ForEach-Object -Parallel { if ($_.Payload -ne "left") { $_.Commit() } }')
         try {
             Wait-Until { $worker.Shell.Streams.Warning.Count -ge 4 } 'the first messages'
-            $moved = (Receive-WiberMessage returning -Group returning -Wait -MaxMessages 2)[0].Partition
+            $moved = (Receive-Committed returning -Group returning -Wait -MaxMessages 2)[0].Partition
             Send-WiberMessage returning later -Partition $moved
             Wait-Until { (Get-WiberConsumerGroup returning).Partitions[$moved].Offset -eq 3 } 'the commit of the later message'
             (Get-WiberConsumerGroup returning).Partitions[1 - $moved].Lag | Should -Be 2
@@ -185,8 +176,8 @@ Describe 'A member' {
 Describe 'A group' {
     It 'shares partitions, and hands over those of a member that ends' {
         New-WiberTopic shared -Partitions 4 | Out-Null
-        $first = Start-Pipeline $cluster.Config 'Receive-WiberMessage shared -Group team -Member first -Wait'
-        $second = Start-Pipeline $cluster.Config 'Receive-WiberMessage shared -Group team -Member second -Wait'
+        $first = Start-Pipeline $cluster.Config 'Receive-WiberMessage shared -Group team -Member first -Wait | ForEach-Object { $_ }'
+        $second = Start-Pipeline $cluster.Config 'Receive-WiberMessage shared -Group team -Member second -Wait | ForEach-Object { $_ }'
         try {
             Wait-Until {
                 $group = Get-WiberConsumerGroup team -ErrorAction Ignore
@@ -224,16 +215,16 @@ Describe 'A group' {
         1..5 | Send-WiberMessage again
         Receive-WiberMessage again -Group redo | Out-Null
         Reset-WiberConsumerGroup redo -Topic again -To Earliest -Confirm:$false
-        Receive-WiberMessage again -Group redo | Should -HaveCount 5
+        Receive-Committed again -Group redo | Should -HaveCount 5
         (Reset-WiberConsumerGroup redo -Topic again -To 3 -Confirm:$false -PassThru).Lag | Should -Be 2
-        (Receive-WiberMessage again -Group redo).Payload | Should -Be 4, 5
+        (Receive-Committed again -Group redo).Payload | Should -Be 4, 5
         Reset-WiberConsumerGroup redo -Topic again -Since 1h -Confirm:$false
-        Receive-WiberMessage again -Group redo | Should -HaveCount 5
+        Receive-Committed again -Group redo | Should -HaveCount 5
     }
 
     It 'is not reset while it has members' {
         'x' | Send-WiberMessage busy
-        $member = Start-Pipeline $cluster.Config 'Receive-WiberMessage busy -Group occupied -Wait'
+        $member = Start-Pipeline $cluster.Config 'Receive-WiberMessage busy -Group occupied -Wait | ForEach-Object { $_ }'
         try {
             Wait-Until { $member.Output.Count -ge 1 } 'the member'
             { Reset-WiberConsumerGroup occupied -Topic busy -To Earliest -Confirm:$false -ErrorAction Stop } |

@@ -39,7 +39,7 @@ Describe 'A handler' {
         $letter | Format-List | Out-String | Should -Match 'Reason\s*: no price'
         ($letter | Restore-WiberDeadLetter -PassThru).Offset | Should -Be 3
         Get-WiberDeadLetter picky.dead | Should -BeNullOrEmpty
-        (Receive-WiberMessage picky -Group pickers).Payload | Should -Be 'bad'
+        (Receive-Committed picky -Group pickers).Payload | Should -Be 'bad'
         (Receive-WiberMessage picky).Offset | Should -Not -Contain 3
         (Get-WiberMessage picky -Last 1).Offset | Should -Be 2
     }
@@ -63,7 +63,7 @@ Describe 'A handler' {
         Wait-WiberCluster -AllNodes -Timeout 60
         $letter = Get-WiberDeadLetter crowd.dead
         $letter.Payload, $letter.Reason, $letter.Attempts | Should -Be '500', 'no price', 3
-        Receive-WiberMessage crowd -Group crowd | Should -BeNullOrEmpty
+        Receive-Committed crowd -Group crowd | Should -BeNullOrEmpty
         Get-Content $done | Should -Be (1..1000 -ne 500)
     }
 
@@ -221,7 +221,7 @@ Describe 'A handler' {
         Unregister-WiberHandler interrupted
 
         (Get-WiberConsumerGroup interrupted).OldestUnfinished.Payload | Should -Be 'long'
-        (Receive-WiberMessage interrupted -Group interrupted).Payload | Should -Be 'long'
+        (Receive-Committed interrupted -Group interrupted).Payload | Should -Be 'long'
     }
 
     It 'fails an attempt at -TimeLimit, even in a .NET call, and continues' -Tag InProcess {
@@ -263,8 +263,7 @@ Describe 'A handler' {
         (Get-WiberHandler members).LastError | Should -Be 'acx'
         Unregister-WiberHandler members
 
-        Get-WiberDeadLetter members -WarningVariable warnings -WarningAction SilentlyContinue | Should -BeNullOrEmpty
-        "$warnings" | Should -BeLike '*Get-WiberDeadLetter members.dead*'
+        (Get-WiberDeadLetter members).Reason | Should -Be 'acx'
     }
 
     It 'processes messages concurrently with -Parallel, each key in order' -Tag InProcess {

@@ -38,7 +38,7 @@ Describe 'Declared JSON' {
         $topic = "t$(New-Guid)"
         Send-WiberMessage $topic @{ Customer = 'ana' }
         Send-WiberMessage $topic '{"Customer":"ben"}' -Headers @{ 'content-type' = 'application/json' }
-        & $_ | Should -Be ana, ben
+        (& $_) | Should -Be ana, ben
     }
 
     It 'is an object in a handler with -<_>, and in its dead letter' -Tag Isolated -ForEach 'Group', 'Queue' {

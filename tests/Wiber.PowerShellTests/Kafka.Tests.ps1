@@ -122,11 +122,11 @@ Describe 'A cluster of <Kind>' -ForEach $kinds -Tag NotOnWine {
 
     It 'lets a group go on where it was' {
         1..10 | Send-WiberMessage tasks
-        (Receive-WiberMessage tasks -Group workers -MaxMessages 4).Payload | Should -Be 1, 2, 3, 4
+        (Receive-Committed tasks -Group workers -MaxMessages 4).Payload | Should -Be 1, 2, 3, 4
         (Get-WiberConsumerGroup workers).Lag | Should -Be 6
-        (Receive-WiberMessage tasks -Group workers).Payload | Should -Be 5, 6, 7, 8, 9, 10
+        (Receive-Committed tasks -Group workers).Payload | Should -Be 5, 6, 7, 8, 9, 10
         Reset-WiberConsumerGroup workers -Topic tasks -To 8 -Confirm:$false
-        (Receive-WiberMessage tasks -Group workers).Payload | Should -Be 9, 10
+        (Receive-Committed tasks -Group workers).Payload | Should -Be 9, 10
         Remove-WiberConsumerGroup workers -Confirm:$false
         { Get-WiberConsumerGroup workers -ErrorAction Stop } | Should -Throw -ErrorId 'UnknownGroup,*'
     }

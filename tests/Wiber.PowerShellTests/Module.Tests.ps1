@@ -100,7 +100,7 @@ Describe 'The module' {
             `$ProgressPreference = 'SilentlyContinue'
             `$cluster = Start-WiberCluster -Ephemeral -Timeout 60 -PassThru
             1..100 | Send-WiberMessage t
-            `$null = Receive-WiberMessage t -Group g
+            Receive-WiberMessage t -Group g | Out-Null
             Remove-Module Wiber
             [gc]::Collect()
             [gc]::WaitForPendingFinalizers()

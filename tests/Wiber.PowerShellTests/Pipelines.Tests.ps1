@@ -192,7 +192,7 @@ Describe 'Payloads' {
     It 'do not disturb a terminal through any view or error' {
         $evil = "a`e]0;mark`a"
         Send-WiberMessage hostile $evil -Headers @{ note = $evil } -ErrorAction Stop
-        $message = Receive-WiberMessage hostile -Group $evil -MaxMessages 1 -Timeout 60
+        $message = Receive-WiberMessage hostile -Group $evil -AtMostOnce -MaxMessages 1 -Timeout 60
         $message.Payload | Should -BeExactly $evil
         $group = Get-WiberConsumerGroup | Where-Object Group -CEQ $evil
         Get-WiberJob "b$evil" -ErrorAction SilentlyContinue -ErrorVariable failed

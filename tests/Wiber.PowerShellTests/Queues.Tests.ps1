@@ -13,8 +13,8 @@ AfterAll {
 Describe 'Receive-WiberMessage -Queue' {
     It 'returns when the queue is drained, even if each job waits for the previous one of its key' {
         1..20 | Send-WiberMessage serial -Key same
-        (Receive-WiberMessage serial -Queue serial -MaxMessages 5).Payload | Should -Be (1..5)
-        (Receive-WiberMessage serial -Queue serial).Payload | Should -Be (6..20)
+        (Receive-Committed serial -Queue serial -MaxMessages 5).Payload | Should -Be (1..5)
+        (Receive-Committed serial -Queue serial).Payload | Should -Be (6..20)
         $queue = Get-WiberConsumerGroup serial
         $queue.Kind, $queue.Waiting, $queue.Running | Should -Be 'Queue', 0, 0
     }
@@ -36,16 +36,16 @@ Describe 'Receive-WiberMessage -Queue' {
             }
         }
         $running | Should -BeIn 1, 2
-        (Receive-WiberMessage throttled -Queue throttled).Payload | Should -Be 3, 6, 9, 12
+        (Receive-Committed throttled -Queue throttled).Payload | Should -Be 3, 6, 9, 12
     }
 
     It 'receives nothing while the queue is paused' {
         1..2 | Send-WiberMessage paused
         Receive-WiberMessage paused -Queue paused -MaxMessages 1 | Out-Null
         (Suspend-WiberConsumerGroup paused -PassThru).Paused | Should -BeTrue
-        Receive-WiberMessage paused -Queue paused | Should -BeNullOrEmpty
+        Receive-Committed paused -Queue paused | Should -BeNullOrEmpty
         Get-WiberConsumerGroup paused | Resume-WiberConsumerGroup
-        (Receive-WiberMessage paused -Queue paused).Payload | Should -Be 2
+        (Receive-Committed paused -Queue paused).Payload | Should -Be 2
     }
 }
 
@@ -73,7 +73,7 @@ Describe 'Receive-WiberMessage -Group' {
     It 'leaves the group if a warning of its join stops the pipeline' {
         Send-WiberMessage halted 1
         Register-WiberHandler halted { } -Group halted -Member owner | Out-Null
-        { Receive-WiberMessage halted -Group halted -SessionTimeout 5m -WarningAction Stop 3>$null } | Should -Throw '*use -Queue*'
+        { Receive-WiberMessage halted -Group halted -SessionTimeout 5m -WarningAction Stop 3>$null | Out-Null } | Should -Throw '*use -Queue*'
         (Get-WiberConsumerGroup halted).Members.Member | Should -Be owner
     }
 }
@@ -92,7 +92,7 @@ Describe 'A dry run' {
 
         Receive-WiberMessage @from | Send-WiberMessage unsent -WhatIf
         Get-WiberConsumerGroup "dry-$_*" | Should -BeNullOrEmpty
-        (Receive-WiberMessage @from -MaxMessages 1).Payload | Should -Be 1
+        (Receive-Committed @from -MaxMessages 1).Payload | Should -Be 1
         $runs = { Invoke-Nightly -WhatIf },
             { Invoke-Nightly | Invoke-Job -WhatIf },
             { (Receive-WiberMessage @from) | Invoke-Job -WhatIf },
@@ -105,7 +105,7 @@ Describe 'A dry run' {
         }
 
         { Register-WiberHandler @from { Invoke-Job -WhatIf } -ErrorAction Stop } | Should -Throw '*would commit*'
-        Receive-WiberMessage @from | ForEach-Object { if ($real) { Invoke-Job -WhatIf } else { Invoke-Job $_ -WhatIf:$false } } |
+        @(Receive-WiberMessage @from | ForEach-Object { if ($real) { Invoke-Job -WhatIf } else { Invoke-Job $_ -WhatIf:$false } }) |
             Should -HaveCount 2
         Invoke-Nightly -WhatIf | Should -BeNullOrEmpty
     }
@@ -124,7 +124,7 @@ Describe 'A dry run' {
         $on, $off, $settings = [switch] $true, [switch] $false, @{ Job = [pscustomobject] @{ DryRun = $true } }
         $from = @{ Topic = 'rehearsed'; Group = "dry-$(New-Guid)" }
         $null = Receive-WiberMessage @from 3>$null | ForEach-Object $Block
-        @(Receive-WiberMessage @from).Count | Should -Be ($Expected -eq 'assumed' ? 3 : 0)
+        @(Receive-Committed @from).Count | Should -Be ($Expected -eq 'assumed' ? 3 : 0)
     }
 
     It 'leaves <Left> messages for <Block> with a default parameter value' -ForEach @(
@@ -134,12 +134,12 @@ Describe 'A dry run' {
         $PSDefaultParameterValues = @{ '*-Content:WhatIf' = $true }
         $from = @{ Topic = 'rehearsed'; Group = "default-$Left" }
         $null = Receive-WiberMessage @from 3>$null | ForEach-Object $Block
-        @(Receive-WiberMessage @from).Count | Should -Be $Left
+        @(Receive-Committed @from).Count | Should -Be $Left
     }
 
     It 'is turned off by -WhatIf:$false' {
         Receive-WiberMessage rehearsed -Queue forced -WhatIf:$false | ForEach-Object { Send-WiberMessage unsent 1 -WhatIf }
-        Receive-WiberMessage rehearsed -Queue forced | Should -BeNullOrEmpty
+        Receive-Committed rehearsed -Queue forced | Should -BeNullOrEmpty
     }
 
     It 'is recognized for every cmdlet that takes messages from the pipeline' {
@@ -156,9 +156,8 @@ Describe 'A dry run' {
 
     It 'stops the consumer if only a called function reveals it' {
         function Send-Copy { Send-WiberMessage unsent 1 -WhatIf }
-        Receive-WiberMessage rehearsed -Queue hidden -WarningVariable warnings 3>$null | ForEach-Object { Send-Copy }
-        $warnings[-1] | Should -BeLike 'Receiving stopped at*@0*'
-        Receive-WiberMessage rehearsed -Queue hidden | Should -HaveCount 3
+        { Receive-WiberMessage rehearsed -Queue hidden | ForEach-Object { Send-Copy } } | Should -Throw 'receiving stopped at*@0*'
+        Receive-Committed rehearsed -Queue hidden | Should -HaveCount 3
     }
 }
 
@@ -186,36 +185,12 @@ Describe 'A declined confirmation' {
             Start-WiberCluster -Ephemeral -Confirm
             try { Get-WiberTopic } catch { "$_" }
         }
-        $output = Invoke-PowerShell "& '$script'" -Response (-split 'n  y n  y n  y y n n  n  n')
+        $output = Invoke-PowerShell "& '$script'" -Response (-split 'n  y n  y n  y y n n  n  n') 2>&1
 
         @($output -match 'Receiving stopped') | Should -HaveCount 5 -Because "$output"
         "$output" | Should -Match 'no cluster, because Start-WiberCluster was declined'
-        (Receive-WiberMessage confirmed -Group sending).Payload | Should -Be 1, 2, 3
-        'piped', 'caller', 'nested' | ForEach-Object { (Receive-WiberMessage confirmed -Queue $_).Payload | Should -Be 2, 3 -Because $_ }
-    }
-}
-
-Describe 'A loop over received messages' {
-    It 'causes a warning before anything is committed: <_>' -ForEach @(
-        { foreach ($job in Receive-WiberMessage looped -Queue looped) { } }
-        { foreach ($job in @(Receive-WiberMessage looped -Group looped | Where-Object Key).Payload) { } }
-        { $jobs = Receive-WiberMessage looped -Queue looped; if ($jobs) { foreach ($job in $jobs) { } } }
-        { (Receive-WiberMessage looped -Queue looped).ForEach{ } }
-        { (Receive-WiberMessage looped -Queue looped) | ForEach-Object { } }
-        { Receive-WiberMessage looped -Queue looped | Sort-Object Key | ForEach-Object { } }
-    ) {
-        $WarningPreference = 'Stop'
-        $loop = $_
-        { & $loop 3>$null } | Should -Throw '*| ForEach-Object*'
-        Get-WiberConsumerGroup looped* | Should -BeNullOrEmpty
-    }
-
-    It 'causes no warning if it is safe' {
-        $WarningPreference = 'Stop'
-        Send-WiberMessage streamed 1
-        foreach ($result in Receive-WiberMessage streamed -Queue streamed | ForEach-Object { 1 }) { }
-        foreach ($name in 'streamed') { Receive-WiberMessage streamed -Queue $name }
-        foreach ($job in Receive-WiberMessage streamed -Group manual -ManualCommit) { $job.Commit() }
+        (Receive-Committed confirmed -Group sending).Payload | Should -Be 1, 2, 3
+        'piped', 'caller', 'nested' | ForEach-Object { (Receive-Committed confirmed -Queue $_).Payload | Should -Be 2, 3 -Because $_ }
     }
 }
 

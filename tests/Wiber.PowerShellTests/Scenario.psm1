@@ -190,6 +190,12 @@ function Start-Pipeline {
     [pscustomobject]@{ Shell = $shell; Output = $output; Running = $running }
 }
 
+# Returns the messages of a group or queue, after a pipeline has taken and committed each one.
+function Receive-Committed {
+    $messages = Receive-WiberMessage @args | ForEach-Object { $_ }
+    $messages
+}
+
 # Stops a pipeline and says how long that took, in milliseconds.
 function Stop-Pipeline {
     param($Pipeline)

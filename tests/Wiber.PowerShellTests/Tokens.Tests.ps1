@@ -86,7 +86,7 @@ Describe 'A token from a vault' -Tag NotOnWine {
 
     It 'opens it to the whole session: <_>' -ForEach @(
         'Get-WiberCluster', 'Get-WiberNode', 'Get-WiberTime', 'Get-WiberTopic orders', 'Get-WiberMessage orders', 'Get-WiberLog -Tail 1'
-        'Receive-WiberMessage orders -Group readers', 'Get-WiberConsumerGroup readers', 'New-WiberTopic fresh'
+        'Receive-WiberMessage orders -Group readers -AtMostOnce', 'Get-WiberConsumerGroup readers', 'New-WiberTopic fresh'
         '1..3 | sdwm orders -PassThru', 'Test-WiberCluster', 'Restart-WiberNode only -PassThru', 'Wait-WiberCluster -PassThru'
     ) {
         $global:PSDefaultParameterValues['*-Wiber*:Token'] = Get-Secret wiber

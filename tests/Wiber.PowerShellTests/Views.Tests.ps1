@@ -79,7 +79,7 @@ Describe 'A queue' {
         $handler = Register-WiberHandler reports { "rendering $($_.Payload)"; throw 'the database is offline' }
         $null = Start-WiberJob reports stock -Id rep-stock | Wait-WiberJob -Timeout 60
         Send-WiberMessage orders hello
-        $null = Receive-WiberMessage orders -Group billing
+        Receive-WiberMessage orders -Group billing | Out-Null
     }
 
     AfterAll {
@@ -104,7 +104,7 @@ Describe 'A queue' {
         $null = Get-WiberTopic -OutVariable all | Out-String
         $all.Topic | Should -Contain reports.dead
         Get-WiberTopic | ForEach-Object Topic | Out-String | Should -Match reports.dead
-        "$(Get-WiberDeadLetter reports 3>&1)" | Should -BeLike '*Get-WiberJob reports -State Dead*'
+        (Get-WiberDeadLetter reports).Topic | Get-Unique | Should -Be reports.dead
     }
 
     It 'is described without the words of consumer groups' {

@@ -57,7 +57,7 @@ Describe 'A worker' {
         Wait-Until { (Get-WiberHandler).State -eq 'Failed' } -For 'the handler to end'
         $state.Release.Set()
         (Get-WiberHandler).LastError | Should -BeLike '*initialization failed: expired*'
-        Receive-WiberMessage @from | Should -HaveCount 4
+        Receive-Committed @from | Should -HaveCount 4
     }
 
     It 'ends without failing a job if the initialization of a replacement runspace hangs' -Tag InProcess {
@@ -68,7 +68,7 @@ Describe 'A worker' {
         Wait-Until { (Get-WiberHandler).State -eq 'Failed' } -For 'the handler to end' -Seconds 60
         $state.Release.Set()
         (Get-WiberHandler).LastError | Should -BeLike '*initialization failed: it took longer than*'
-        Receive-WiberMessage @from | Should -HaveCount 4
+        Receive-Committed @from | Should -HaveCount 4
     }
 
     It 'runs passed script blocks in its own runspace, with the variables that they name' -Tag InProcess {
@@ -124,7 +124,7 @@ Describe 'A worker' {
     ) {
         $block = $_
         { Register-WiberHandler @from $block -Attempts 1 -Parallel 2 -Wait } | Should -Throw '*would commit*'
-        (Receive-WiberMessage @from).Attempt | Should -Be 1, 1, 1, 1
+        (Receive-Committed @from).Attempt | Should -Be 1, 1, 1, 1
     }
 
     It 'commits after a rehearsal that precedes the real call' {
@@ -185,8 +185,8 @@ Describe 'A worker' {
             function Get-Inner([hashtable] $From) { Receive-WiberMessage @From }
             function Start-Inner([hashtable] $From) { Register-WiberHandler @From { } }
         }, { function Get-Outer([hashtable] $From) { Get-Inner $From } } | ForEach-Object { New-Module $_ | Import-Module -Global -PassThru }
-        $null = & $_ 3>$null
-        Get-Outer $from | Should -HaveCount 4
+        try { $null = & $_ 3>$null } catch { $_.FullyQualifiedErrorId | Should -BeLike 'NotCommitted,*' }
+        Receive-Committed @from | Should -HaveCount 4
         $modules | Remove-Module
     }
 
@@ -210,7 +210,7 @@ Describe 'A worker' {
         } $Ending"
         $lines = Invoke-PowerShell $script 2>&1 | ForEach-Object { "$_"; if ("$_" -like '*stopping*') { Set-Content $release '' } }
         "$lines" | Should -BeLike $Log
-        (Receive-WiberMessage @from).Payload | Should -Be 2, 3, 4
+        (Receive-Committed @from).Payload | Should -Be 2, 3, 4
     }
 
     It 'leaves the jobs <Left> after kill <Signal> during <Call>' -Skip:(-not $IsLinux) -ForEach @(
@@ -228,7 +228,7 @@ Describe 'A worker' {
                 Set-Content started ''
                 while (-not (Test-Path release)) { Start-Sleep -Milliseconds 50 }
             } -Wait" 2>&1 | ForEach-Object { if ("$_" -like '*stopping*') { Set-Content $folder/release '' } }
-        $jobs = Receive-WiberMessage @from
+        $jobs = Receive-Committed @from
         $jobs.Payload | Sort-Object | Should -Be $Left
         $jobs.Attempt | Get-Unique | Should -Be 1
     }

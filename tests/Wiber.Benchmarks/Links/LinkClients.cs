@@ -43,12 +43,12 @@ internal static class LinkClients
         {
             LinkOperation.Send => $"[IO.File]::ReadLines('{cell.Input}') | Send-WiberMessage {cell.Topic} -PassThru",
             LinkOperation.Receive => $"Receive-WiberMessage {cell.Topic}",
-            _ => $"Receive-WiberMessage {cell.Topic} -{cell.Operation} {cell.Group} -MaxMessages {cell.Count}",
+            _ => $"Receive-WiberMessage {cell.Topic} -{cell.Operation} {cell.Group} -MaxMessages {cell.Count} | ForEach-Object {{ $_ }}",
         };
         string script = $$"""
             $ErrorActionPreference = 'Stop'
             Import-Module '{{ModuleLoad.Module}}'
-            $count = ({{pipeline}} | Measure-Object).Count
+            $count = @({{pipeline}}).Count
             if ($count -ne {{cell.Count}}) { throw "$count messages" }
             [Console]::WriteLine()
             """;

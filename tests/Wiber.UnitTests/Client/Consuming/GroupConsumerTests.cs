@@ -141,7 +141,7 @@ public sealed class GroupConsumerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task One_message_is_committed_and_not_those_behind_it_that_were_worked_on_too()
+    public async Task A_manual_commit_finishes_only_its_own_message()
     {
         GroupConsumer consumer = await JoinAsync(interval: null);
         var received = new List<Message>();
@@ -155,6 +155,10 @@ public sealed class GroupConsumerTests : IAsyncLifetime
         }
 
         await consumer.CommitAsync(received[1], _deadline.Token);
+        await consumer.CommitAsync(received[3], _deadline.Token);
+        Assert.NotEqual(2, Node.Committed());
+        Assert.NotEqual(4, Node.Committed());
+        await consumer.CommitAsync(received[0], _deadline.Token);
         Assert.Equal(2, Node.Committed());
         var error = await Assert.ThrowsAsync<WiberApiException>(
             () => consumer.CommitAsync(received[2] with { Partition = 7 }, _deadline.Token));

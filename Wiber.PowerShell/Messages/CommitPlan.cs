@@ -1,0 +1,181 @@
+using System.Management.Automation;
+using System.Management.Automation.Language;
+using System.Management.Automation.Runspaces;
+using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Jobs;
+using Wiber.PowerShell.Pipeline;
+
+namespace Wiber.PowerShell.Messages;
+
+/// <summary>
+/// Decides from the commands after a consumer when its messages can be committed. An unknown command is assumed to collect them.
+/// </summary>
+internal static class CommitPlan
+{
+    /// <summary>Returns false to commit each message when it is taken, and true to commit when the pipeline has ended.</summary>
+    /// <param name="consumer">The consumer.</param>
+    /// <param name="guard">Its guard.</param>
+    /// <param name="isQueue">Whether it reads a queue.</param>
+    /// <param name="isEndless">Whether it ends only when its pipeline is stopped.</param>
+    /// <exception cref="CommandException">Neither is safe.</exception>
+    public static bool CommitsAtEnd(PSCmdlet consumer, CommitGuard guard, bool isQueue, bool isEndless)
+    {
+        List<Stage> stages = [.. EngineInternals.FindStages(consumer.CommandRuntime).Select(each => Classify(each, consumer))];
+        int collector = stages.FindIndex(each => !each.Streams);
+        string? problem = FindLoss(consumer, stages);
+        if (problem is null && collector >= 0 && !stages[collector].IsOuter)
+        {
+            string collects = $"{stages[collector].Name} may collect messages before it processes them";
+            if (isQueue)
+            {
+                problem = $"{collects}, which a queue does not allow";
+            }
+            else if (isEndless && !stages.Exists(each => each.StopsEarly))
+            {
+                problem = $"{collects}, and with -Wait the pipeline never ends";
+            }
+            else if (guard.FindPromptingCommand() is { } command)
+            {
+                problem = $"{collects}, and a prompt of {command} may be declined";
+            }
+            else
+            {
+                return true;
+            }
+        }
+
+        if (problem is null)
+        {
+            return false;
+        }
+
+        string remedy = "Pipe the messages directly into ForEach-Object { ... }, or add -ManualCommit and call Commit() on each one."
+            + (isQueue ? "" : " To commit each message before it is processed, add -AtMostOnce.");
+        throw new CommandException(
+            new Failure("UnsafePipeline", ErrorCategory.InvalidOperation, remedy, EndsPipeline: true),
+            $"cannot commit automatically: {problem}. {remedy}");
+    }
+
+    /// <summary>Finds a reason why the work may be unfinished even when the consumer's own pipeline has ended.</summary>
+    private static string? FindLoss(PSCmdlet consumer, List<Stage> stages)
+    {
+        InvocationInfo[] calls = [consumer.MyInvocation, .. stages.Select(each => each.Call).OfType<InvocationInfo>()];
+        IEnumerable<InvocationInfo> callers = Runspace.DefaultRunspace.Debugger.GetCallStack().Select(frame => frame.InvocationInfo);
+
+        // Profiles give Out-Default an -OutVariable, to keep the last output.
+        HashSet<string> parameters =
+        [
+            .. calls.Concat(callers).Where(call => call is not (null or { MyCommand.Name: "Out-Default" }))
+                .SelectMany(call => call.BoundParameters.Keys),
+        ];
+        int lastWorker = stages.FindLastIndex(each => each.Processes);
+        if (lastWorker < 0)
+        {
+            bool isStored = parameters.Contains("OutVariable") || stages.Exists(each => each.Name == "Tee-Object");
+            if (isStored || !(stages.Exists(each => each.Name is "Out-Default" or "Out-Null") || CallSite.IsRedirected(calls[^1])))
+            {
+                return "the messages go into a variable, parentheses, a foreach statement or the calling program, unprocessed";
+            }
+        }
+
+        if (parameters.Contains("OutBuffer"))
+        {
+            return "-OutBuffer holds messages back";
+        }
+
+        for (int index = 0; index < stages.Count; index++)
+        {
+            Stage stage = stages[index];
+            if (stage.IsDetached)
+            {
+                return $"{stage.Name} can end before its work is done";
+            }
+
+            if (stage.StopsEarly && stages.Take(index).FirstOrDefault(each => each.Processes || !each.Streams) is { } stopped)
+            {
+                return $"{stage.Name} stops {stopped.Name} before it has finished; limit the messages with -MaxMessages instead";
+            }
+
+            // After the last command that processes messages, collecting its output is like assigning it to a variable.
+            if (stage is { IsOuter: true, Streams: false } && (lastWorker < 0 || index <= lastWorker))
+            {
+                return $"{stage.Name} may collect messages until the function or script that receives them has returned";
+            }
+        }
+
+        return null;
+    }
+
+    private static Stage Classify(PipelineStage command, PSCmdlet consumer)
+    {
+        InvocationInfo? call = command.Cmdlet?.MyInvocation;
+        string name = call?.MyCommand.Name ?? command.Text;
+        bool isBlock = name.Length == 0 || name.Contains('{', StringComparison.Ordinal);
+        var stage = new Stage(isBlock ? "a script block" : name, call, command.IsOuter);
+        if (call?.MyCommand is not CmdletInfo cmdlet)
+        {
+            return stage with { Streams = FindBody(command, consumer) is { ProcessBlock: not null, EndBlock: null } };
+        }
+
+        if (command.Cmdlet is WiberCommand)
+        {
+            // A commit waits for the acknowledgement of what the first two have buffered.
+            return stage with
+            {
+                Streams = command.Cmdlet is SendWiberMessageCommand or StartWiberJobCommand or SendWiberReplyCommand
+                    or InvokeWiberRequestCommand or SuspendWiberMessageCommand or DenyWiberMessageCommand
+                    or CompleteWiberMessageCommand or RemoveWiberMessageCommand or RestoreWiberDeadLetterCommand,
+            };
+        }
+
+        bool Has(params string[] names) => names.Any(each => LanguagePrimitives.IsTrue(call.BoundParameters.GetValueOrDefault(each)));
+        Stage filter = stage with { Processes = false, Streams = true };
+        return (cmdlet.ImplementingType.Namespace == "Microsoft.PowerShell.Commands" ? name : null) switch
+        {
+            _ when Has("AsJob") || name is "Start-Job" or "Start-ThreadJob" => stage with { IsDetached = true },
+            "ForEach-Object" when Has("MemberName") => filter,
+            "ForEach-Object" when Has("Parallel") => stage with { IsDetached = Has("TimeoutSeconds") },
+
+            // The third positional block is the end block.
+            "ForEach-Object" => stage with { Streams = !Has("End") && CommitGuard.BlocksOf(command.Cmdlet!).Count() <= 2 },
+            "Out-Host" or "Out-File" or "Write-Host" => stage with { Streams = true },
+            "Tee-Object" => stage with { Streams = true, Processes = !Has("Variable") },
+            "Select-Object" => filter with
+            {
+                Streams = !Has("Last", "SkipLast", "Unique"),
+                StopsEarly = call.BoundParameters.Keys.Any(each => each is "First" or "Index") && !Has("Wait", "Last"),
+            },
+            "Where-Object" or "Select-String" or "Get-Unique" or "Add-Member" or "Write-Output" or "Out-Default" or "Out-Null" => filter,
+            "Format-Table" or "Format-List" or "Format-Wide" or "Format-Custom" => filter with { Streams = !Has("AutoSize") },
+            "Out-String" => filter with { Streams = Has("Stream") },
+            "Sort-Object" or "Group-Object" or "Get-Random" or "Join-String" => filter with { Streams = false },
+            { } converter when converter.StartsWith("Convert", StringComparison.Ordinal) => filter with { Streams = false },
+            _ => stage,
+        };
+    }
+
+    /// <summary>Of a command without CmdletBinding, only the name or the script block's text is known.</summary>
+    private static ScriptBlockAst? FindBody(PipelineStage command, PSCmdlet consumer)
+    {
+        CommandInfo? info = command.Cmdlet?.MyInvocation.MyCommand
+            ?? consumer.InvokeCommand.GetCommands(command.Text, CommandTypes.Function | CommandTypes.Filter, nameIsPattern: false)
+                .FirstOrDefault();
+        Ast script = CommitGuard.ScriptOf(info)?.Ast ?? Parser.ParseInput(command.Text, out _, out _);
+        return (script as FunctionDefinitionAst)?.Body ?? script as ScriptBlockAst;
+    }
+
+    private sealed record Stage(string Name, InvocationInfo? Call, bool IsOuter)
+    {
+        /// <summary>False if the command only selects, orders or converts messages.</summary>
+        public bool Processes { get; init; } = true;
+
+        /// <summary>Whether it finishes each message before it takes the next.</summary>
+        public bool Streams { get; init; }
+
+        /// <summary>Whether it stops the commands before it.</summary>
+        public bool StopsEarly { get; init; }
+
+        /// <summary>Whether it can end without an error before its work is done.</summary>
+        public bool IsDetached { get; init; }
+    }
+}

@@ -1,0 +1,85 @@
+using System.Management.Automation;
+using System.Runtime.InteropServices;
+using Wiber.Client.Api;
+using Wiber.Client.Consuming;
+using Wiber.Client.Text;
+using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Pipeline;
+
+namespace Wiber.PowerShell.Messages;
+
+/// <summary>
+/// Commits when the whole pipeline has ended without an error. The only code of a cmdlet that runs after the end blocks of later
+/// commands is its Dispose method.
+/// </summary>
+internal sealed class DeferredCommit(WiberCommand cmdlet, CommitGuard guard)
+{
+    private const string ExitCode = "global:LASTEXITCODE";
+
+    private readonly nint _exceptionAtStart = Marshal.GetExceptionPointers();
+    private readonly object? _exitCodeAtStart = cmdlet.GetVariableValue(ExitCode);
+    private readonly PipelineStage[] _stages = [.. EngineInternals.FindStages(cmdlet.CommandRuntime).Where(each => !each.IsOuter)];
+
+    /// <summary>Whether the cmdlet has written all of its messages, so that the end blocks of later commands run.</summary>
+    public bool HasEnded { get; set; }
+
+    /// <summary>Commits, or writes an error unless another one has ended the pipeline. Call it from Dispose.</summary>
+    public void Finish(IEnumerable<GroupConsumer> consumers)
+    {
+        if (!HasEnded || EngineInternals.HasFailed(cmdlet.CommandRuntime))
+        {
+            return;
+        }
+
+        string? problem = guard.FindProblem() ?? FindLateProblem();
+        try
+        {
+            if (problem is null)
+            {
+                Task.Run(() => Task.WhenAll(consumers.Select(each => each.CommitAsync()))).GetAwaiter().GetResult();
+                return;
+            }
+        }
+        catch (Exception error) when (error is WiberApiException or CommandException or ArgumentException)
+        {
+            problem = error.Message;
+        }
+
+        string text = $"the messages were not committed, because {problem}";
+        Failure failure = CommitGuard.NotCommitted with { EndsPipeline = false };
+        try
+        {
+            cmdlet.Tell(new CommandException(failure, text), failure, target: null);
+        }
+        catch (PipelineStoppedException)
+        {
+            // With -ErrorAction Stop, the error becomes an exception, which PowerShell discards in Dispose.
+            cmdlet.Host.UI?.WriteErrorLine(TerminalText.EscapeLines($"Receive-WiberMessage: {text}"));
+        }
+    }
+
+    /// <summary>PowerShell records a failure in the end block of a cmdlet, but not in that of a simple function or a program.</summary>
+    private string? FindLateProblem()
+    {
+        nint exception = Marshal.GetExceptionPointers();
+        if (exception != 0 && exception != _exceptionAtStart)
+        {
+            return "break, continue or exit ended the pipeline";
+        }
+
+        // Each assignment boxes the exit code again.
+        object? exitCode = cmdlet.GetVariableValue(ExitCode);
+        bool hasExited = exitCode is int and not 0 && !ReferenceEquals(exitCode, _exitCodeAtStart);
+        if (hasExited && Array.Exists(_stages, each => each.Cmdlet is null or { MyInvocation.MyCommand: ExternalScriptInfo }))
+        {
+            return $"a program or script exited with {exitCode}";
+        }
+
+        if (cmdlet.GetVariableValue("?") is false && Array.Exists(_stages, each => each.Cmdlet is null))
+        {
+            return "the last statement of the pipeline failed";
+        }
+
+        return guard.Prompter is { } command ? $"the prompt of {command} may have been declined; use -ManualCommit" : null;
+    }
+}

@@ -1,0 +1,211 @@
+# No message is committed before its work is done, whatever the shape of the pipeline.
+
+BeforeDiscovery {
+    # Each shape reads six orders. While the database is down, the work fails from the fourth on, and the first Kept stay committed.
+    $streaming = @(
+        { Receive-WiberMessage @from | ForEach-Object { Save-Order $_ } }
+        { Receive-WiberMessage @from | Save-Order }
+        { Receive-WiberMessage @from | Save-Filtered }
+        { Receive-WiberMessage @from | & { process { Save-Order $_ } } }
+        { rcwm @from | Where-Object Payload | Select-Object Offset | each { Save-Order $_ } | Out-Null }
+        { Receive-WiberMessage @from | Select-Object -First 6 | Save-Order }
+        { Receive-WiberMessage @from -Wait -MaxMessages 6 | ForEach-Object -Begin { } -Process { Save-Order $_ } | Format-Table }
+        { $saved = Receive-WiberMessage @from | ForEach-Object { Save-Order $_; $_ }; $saved }
+        { Get-Order | Save-Order }
+        { Get-Order | Select-Object -First 6 | Save-Order }
+        { & { Receive-WiberMessage @from } | ForEach-Object { Save-Order $_ } }
+        { & { Receive-WiberMessage @from | Save-Order } | Sort-Object }
+        { Receive-WiberMessage @from | Tee-Object TestDrive:/copy.txt | Save-Order }
+        { Receive-WiberMessage @from | ForEach-Object { if (Test-Down $_) { Write-Error 'down' } else { Save-Order $_ } } }
+        { Receive-WiberMessage @from | ForEach-Object { if (Test-Down $_) { Get-Item TestDrive:/missing } else { Save-Order $_ }; 'next' } }
+        { Receive-WiberMessage @from | ForEach-Object { try { Save-Order $_ } catch { Write-Error -ErrorRecord $_ } } }
+        { Receive-WiberMessage @from | Save-Reported -ErrorAction SilentlyContinue }
+        { Receive-WiberMessage @from | ForEach-Object { try { Get-Item TestDrive:/missing -ErrorAction Stop } catch { $null = $_ }; Save-Order $_ } }
+        { Receive-WiberMessage @from | ForEach-Object { Get-Item TestDrive:/missing -ErrorAction SilentlyContinue; Save-Order $_ } }
+        { Receive-WiberMessage @from | ForEach-Object { Save-Rehearsed $_ } }
+        { Receive-WiberMessage @from | Save-Rehearsed }
+        { Receive-WiberMessage @from | ForEach-Object { $WhatIfPreference = Test-Down $_; Save-Guarded $_ } }
+        { Receive-WiberMessage @from | ForEach-Object { $options = @{ WhatIf = Test-Down $_ }; Save-Guarded $($_ | Write-Output) @options } }
+        { foreach ($order in Receive-WiberMessage @from -ManualCommit) { Save-Order $order; $order.Commit() } }
+    ) | ForEach-Object { @{ Shape = $_; Kept = 3 } }
+    $collecting = @(
+        { Receive-WiberMessage @from | Sort-Object Offset | Save-Order }
+        { Receive-WiberMessage @from | Sort-Object Offset | Save-Reported }
+        { Receive-WiberMessage @from | Sort-Object Offset | Save-Rehearsed }
+        { Receive-WiberMessage @from | Sort-Object Offset | ForEach-Object { if (Test-Down $_) { break }; Save-Order $_ } }
+        { Receive-WiberMessage @from | Sort-Object Offset | ForEach-Object { try { throw 'handled' } catch { $null = $_ }; Save-Order $_ } }
+        { Receive-WiberMessage @from | Group-Object Key | ForEach-Object { $_.Group | Save-Order } }
+        { Receive-WiberMessage @from | Select-Object -Last 6 | Save-Order }
+        { Receive-WiberMessage @from -Wait | Select-Object -First 6 | Sort-Object Offset | Save-Order }
+        { Receive-WiberMessage @from | Select-Object Offset | ConvertTo-Json | ConvertFrom-Json | Save-Order }
+        { Receive-WiberMessage @from | Format-Table Offset -HideTableHeaders | Out-String | ForEach-Object { -split $_ } | Save-Number }
+        { Receive-WiberMessage @from | ForEach-Object -Begin { $all = @() } -Process { $all += $_ } -End { $all | Save-Order } }
+        { Receive-WiberMessage @from | ForEach-Object { $all = @() } { $all += $_ } { $all | Save-Order } }
+        { Receive-WiberMessage @from | Save-Batch }
+        { Receive-WiberMessage @from | Save-Input }
+        { Receive-WiberMessage @from | & { foreach ($order in $input) { if (Test-Down $order) { break outer }; Save-Order $order } } }
+        { Receive-WiberMessage @from | Invoke-Proxy }
+        { Receive-WiberMessage @from | TestDrive:/save.ps1 }
+        {
+            Receive-WiberMessage @from | ForEach-Object -Parallel {
+                if ($using:database.IsDown -and $_.Offset -ge 3) { throw 'down' }
+                ($using:database).Saved.Add($_.Offset)
+            }
+        }
+    ) | ForEach-Object { @{ Shape = $_; Kept = 0 } }
+    $refused = @(
+        { foreach ($order in Receive-WiberMessage @from) { Save-Order $order } }
+        { $orders = Receive-WiberMessage @from; $orders | Save-Order }
+        { $orders = Get-Order; $orders | Save-Order }
+        { (Receive-WiberMessage @from) | Save-Order }
+        { $(Receive-WiberMessage @from | Where-Object Payload | Sort-Object Offset) | Save-Order }
+        { @(Receive-WiberMessage @from | ForEach-Object Offset) | Save-Number }
+        { $json = Receive-WiberMessage @from | ConvertTo-Json; $json }
+        { Receive-WiberMessage @from -OutVariable orders | Out-Null; $orders | Save-Order }
+        { Receive-WiberMessage @from | Tee-Object -Variable orders | Out-Null; $orders | Save-Order }
+        { Receive-WiberMessage @from -OutBuffer 10 | Save-Order }
+        { Get-Order -OutBuffer 10 | Save-Order }
+        { Get-Order | Sort-Object Offset | Save-Order }
+        { & { Receive-WiberMessage @from | ForEach-Object { $_ } } | Save-Batch }
+        { Receive-WiberMessage @from -Wait | Sort-Object Offset | Save-Order }
+        { Receive-WiberMessage @from | Sort-Object Offset | Select-Object -First 2 | Save-Order }
+        { Receive-WiberMessage @from | ForEach-Object { $_; Save-Order $_ } | Select-Object -First 2 }
+        { Receive-WiberMessage @from | ForEach-Object -Parallel { } -AsJob }
+        { Receive-WiberMessage @from | Sort-Object Offset | Save-Guarded -Confirm }
+        { Receive-WiberMessage orders -Queue $from.Group | Sort-Object Offset | Save-Order }
+        {
+            $shell = [powershell]::Create('CurrentRunspace').AddCommand('Receive-WiberMessage').AddParameters($from)
+            try { $shell.Invoke() | Save-Order } finally { $shell.Dispose() }
+        }
+    )
+}
+
+BeforeAll {
+    Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
+    $cluster = Start-ScenarioCluster -Nodes 1
+    0..5 | Send-WiberMessage orders
+    Set-Alias each ForEach-Object
+    Set-Content TestDrive:/save.ps1 'foreach ($order in $input) { if (Test-Down $order) { exit 1 }; Save-Order $order }'
+
+    function Test-Down([object] $Order) { $database.IsDown -and $Order.Offset -ge 3 }
+    function Get-Order { [CmdletBinding()] param() Receive-WiberMessage @from }
+    function Save-Order([Parameter(ValueFromPipeline)] [object] $Order) {
+        process {
+            if (Test-Down $Order) { throw 'down' }
+            $database.Saved.Add($Order.Offset)
+        }
+    }
+    function Save-Reported([Parameter(ValueFromPipeline)] [object] $Order) {
+        process { try { Save-Order $Order } catch { $PSCmdlet.WriteError($_) } }
+    }
+    function Save-Guarded {
+        [CmdletBinding(SupportsShouldProcess)]
+        param([Parameter(ValueFromPipeline)] [object] $Order)
+        process { if ($PSCmdlet.ShouldProcess($Order.Offset)) { Save-Order $Order } }
+    }
+    function Save-Rehearsed([Parameter(ValueFromPipeline)] [object] $Order) {
+        process { if (Test-Down $Order) { Save-Guarded $Order -WhatIf } else { Save-Guarded $Order } }
+    }
+    function Save-Batch([Parameter(ValueFromPipeline)] [object] $Order) {
+        begin { $all = @() }
+        process { $all += $Order }
+        end { $all | Save-Order }
+    }
+    function Invoke-Proxy([Parameter(ValueFromPipeline)] [object] $Order) {
+        begin { $steps = { Save-Batch }.GetSteppablePipeline(); $steps.Begin($PSCmdlet) }
+        process { $steps.Process($Order) }
+        end { $steps.End() }
+    }
+    function Save-Input { $input | Save-Order }
+    filter Save-Filtered { Save-Order $_ }
+    filter Save-Number { Save-Order @{ Offset = [long] $_ } }
+
+    # Returns the errors. The loop catches a break.
+    function Invoke-Shape([scriptblock] $Shape) {
+        $ErrorActionPreference = 'Continue'
+        :outer foreach ($once in 1) {
+            try { (& $Shape 2>&1).Where{ $_ -is [Management.Automation.ErrorRecord] } } catch { $_ }
+        }
+    }
+    function Get-Committed { (Get-WiberConsumerGroup $from.Group).Partitions.Offset ?? 0 }
+}
+
+AfterAll {
+    Stop-ScenarioCluster $cluster
+}
+
+Describe 'A consumer' {
+    BeforeEach {
+        $from = @{ Topic = 'orders'; Group = "$(New-Guid)" }
+        $database = @{ IsDown = $true; Saved = [Collections.Concurrent.ConcurrentBag[long]]::new() }
+    }
+
+    It 'commits <Kept> orders if the fourth fails, and all if none fails: <Shape>' -ForEach ($streaming + $collecting) {
+        $errors = Invoke-Shape $Shape
+        $database.Saved | Sort-Object | Should -Be 0, 1, 2 -Because "$errors"
+        Get-Committed | Should -Be $Kept
+        if ("$Shape" -notmatch 'break') { $errors | Should -Not -BeNullOrEmpty }
+
+        $from.Group = "$(New-Guid)"
+        $database.IsDown = $false
+        $database.Saved.Clear()
+        Invoke-Shape $Shape | Should -BeNullOrEmpty
+        $database.Saved | Sort-Object | Should -Be (0..5)
+        Get-Committed | Should -Be 6
+    }
+
+    It 'refuses before it joins: <_>' -ForEach $refused {
+        $remedy = "$_" -match '-Queue' ? '*-ManualCommit*each one.' : '*-ManualCommit*-AtMostOnce*'
+        "$(Invoke-Shape $_)" | Should -BeLike $remedy
+        Get-WiberConsumerGroup "$($from.Group)*" | Should -BeNullOrEmpty
+    }
+
+    It 'commits what it displays, discards or exports: <_>' -ForEach @(
+        { Receive-WiberMessage @from | Sort-Object Offset | Out-Default }
+        { Receive-WiberMessage @from | Out-Null }
+        { Receive-WiberMessage @from | Format-Table > TestDrive:/orders.txt }
+        { Receive-WiberMessage @from | Export-Csv TestDrive:/orders.csv }
+    ) {
+        Invoke-Shape $_ | Should -BeNullOrEmpty
+        Get-Committed | Should -Be 6
+    }
+
+    It 'leaves a job whose block wrote an error' {
+        { Receive-WiberMessage orders -Queue $from.Group | Save-Reported -ErrorAction SilentlyContinue } |
+            Should -Throw '*orders`[0`]@3*wrote an error: down' -ErrorId 'NotCommitted,*'
+        (Receive-WiberMessage orders -Queue $from.Group -ManualCommit).Offset | Should -Be 3, 4, 5
+    }
+
+    It 'sees the failure of a statement in a script without try' {
+        $lines = Invoke-PowerShell "Import-Module '$(Get-ModulePath)'; Connect-WiberCluster -Config '$($cluster.Config)'
+            Receive-WiberMessage orders -Group $($from.Group) | ForEach-Object { 6 / (3 - `$_.Offset); 'continued' }" 2>&1
+        $LASTEXITCODE | Should -Be 1 -Because "$lines"
+        Get-Committed | Should -Be 3
+    }
+
+    It 'keeps the start of a new group if the pipeline fails' {
+        New-WiberTopic late | Out-Null
+        Send-WiberMessage late old
+        $consumer = Start-Pipeline $cluster.Config ("Receive-WiberMessage late -Group $($from.Group) -From Latest -Wait -MaxMessages 1 | " +
+            'Sort-Object | ForEach-Object { throw $_.Offset }')
+        Wait-Until { Send-WiberMessage late new; $consumer.Running.IsCompleted } -For 'the failure'
+        $failed = [long] $consumer.Shell.InvocationStateInfo.Reason.Message
+        $null = Stop-Pipeline $consumer
+        $failed | Should -BeGreaterThan 0
+        Get-Committed | Should -Be $failed
+    }
+
+    It 'does not restore the letter of a cancelled job' {
+        New-WiberQueue doomed -Attempts 1 | Out-Null
+        Start-WiberJob doomed 1 | Out-Null
+        Receive-WiberMessage doomed -Queue doomed | Deny-WiberMessage -Reason no
+        $letter = Get-WiberDeadLetter doomed
+        Get-WiberJob doomed -State Dead | Stop-WiberJob -Confirm:$false
+        { $letter | Restore-WiberDeadLetter -ErrorAction Stop } | Should -Throw '*cancelled job*Start-WiberJob'
+    }
+
+    It 'finishes only the message that is completed' {
+        Receive-WiberMessage @from -ManualCommit | Where-Object Offset -NE 2 | Sort-Object Offset -Descending | Complete-WiberMessage
+        Get-Committed | Should -Be 2
+    }
+}
