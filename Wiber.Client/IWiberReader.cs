@@ -15,7 +15,7 @@ public interface IWiberReader
         TimeSpan? wait = null,
         int? partition = null,
         MessageFilter? filter = null,
-        ReadConsistency consistency = ReadConsistency.Local,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
         TimestampOrder? order = null,
         CancellationToken cancellationToken = default);
 

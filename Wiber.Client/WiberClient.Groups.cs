@@ -13,7 +13,7 @@ public sealed partial class WiberClient
     /// <exception cref="WiberApiException">The request was rejected, or no node responded in time.</exception>
     public async Task<IReadOnlyList<GroupSummary>> GetGroupsAsync(CancellationToken cancellationToken = default)
     {
-        byte[] answer = await _sender.SendAsync(Get("/v1/groups", TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
+        byte[] answer = await _sender.SendAsync(GetMetadata("/v1/groups"), cancellationToken).ConfigureAwait(false);
         return Read(answer, WiberJsonContext.Default.GroupList).Groups;
     }
 
@@ -26,7 +26,7 @@ public sealed partial class WiberClient
         {
             string filter = text.Length == 0 ? "" : "&contains=" + Uri.EscapeDataString(text);
             string path = string.Create(CultureInfo.InvariantCulture, $"/v1/groups?limit={limit}{filter}");
-            byte[] response = await _sender.SendAsync(Get(path, TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
+            byte[] response = await _sender.SendAsync(GetMetadata(path), cancellationToken).ConfigureAwait(false);
             groups = Read(response, WiberJsonContext.Default.GroupList).Groups;
         }
         catch (WiberApiException error) when (error.Code == "invalid_argument")
@@ -42,7 +42,7 @@ public sealed partial class WiberClient
     /// <exception cref="WiberApiException">The group does not exist, or no node responded in time.</exception>
     public async Task<GroupDescription> GetGroupAsync(string group, CancellationToken cancellationToken = default)
     {
-        byte[] answer = await _sender.SendAsync(Get(GroupPath(group), TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
+        byte[] answer = await _sender.SendAsync(GetMetadata(GroupPath(group)), cancellationToken).ConfigureAwait(false);
         return Read(answer, WiberJsonContext.Default.GroupDescription);
     }
 

@@ -32,8 +32,8 @@ public sealed partial class WiberClient
     internal TimeProvider Time => _options.Time;
 
     /// <summary>
-    /// Fetches one page of messages from a topic. Any node can respond, preferably the leader; a follower might lag slightly
-    /// unless <paramref name="consistency"/> rules that out. A dead letter that was sent back is skipped, unless the caller could be
+    /// Fetches one page of messages from a topic. By default, the read includes every message that was acknowledged before
+    /// the call, or fails. A dead letter that was sent back is skipped, unless the caller could be
     /// a member of the consumer group that has yet to retry it.
     /// </summary>
     /// <param name="topic">The topic.</param>
@@ -55,14 +55,14 @@ public sealed partial class WiberClient
         TimeSpan? wait = null,
         int? partition = null,
         MessageFilter? filter = null,
-        ReadConsistency consistency = ReadConsistency.Local,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
         TimestampOrder? order = null,
         CancellationToken cancellationToken = default)
     {
         var page = new PageRequest(start, limit, Wait: wait ?? default) { SentBack = "auto" };
         Task<FetchAnswer> SendAsync(PageRequest next) => FetchPageAsync(topic, next, partition, filter, consistency, order, cancellationToken);
 
-        Task<FetchAnswer> fetching = IsLocalLongPoll(page.Wait, consistency) && !start.IsLast
+        Task<FetchAnswer> fetching = IsPoolable(page.Wait, consistency) && !start.IsLast
             && PoolRead(topic, partition, filter) is { } pooled
             ? LongPollAsync(pooled, page, SendAsync, cancellationToken)
             : SendAsync(page);
@@ -74,7 +74,7 @@ public sealed partial class WiberClient
         PageRequest page,
         int? partition,
         MessageFilter? filter = null,
-        ReadConsistency consistency = ReadConsistency.Local,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
         TimestampOrder? order = null,
         CancellationToken cancellationToken = default)
     {
@@ -95,8 +95,8 @@ public sealed partial class WiberClient
         string partitionPart = partition is null ? "" : string.Create(CultureInfo.InvariantCulture, $"&partition={partition}");
         string query = $"{start}{limitPart}{partitionPart}{filter?.ToQuery()}{Query(consistency)}{order?.ToQuery()}";
         ApiRequest request = GetPage($"{TopicPath(topic)}/messages?{query}", waiting, page.IsPooled);
-        byte[] answer = await _sender.SendAsync(request with { Headers = accept }, cancellationToken).ConfigureAwait(false);
-        return ReadMessages(topic, answer);
+        Attempt attempt = await ExchangePageAsync(request with { Headers = accept }, page.Barrier, cancellationToken).ConfigureAwait(false);
+        return ReadMessages(topic, attempt.Answer);
     }
 
     /// <summary>
@@ -237,7 +237,7 @@ public sealed partial class WiberClient
         PageRequest page,
         int? partition = null,
         MessageFilter? filter = null,
-        ReadConsistency consistency = ReadConsistency.Local,
+        ReadConsistency consistency = ReadConsistency.Linearizable,
         TimestampOrder? order = null,
         CancellationToken cancellationToken = default)
     {
@@ -292,7 +292,7 @@ public sealed partial class WiberClient
 
     private PageReader OpenPages(
         string topic, int? partition, MessageFilter? filter, TimestampOrder? order, CancellationToken cancellationToken) => new(
-            (page, token) => FetchSurelyAsync(topic, page, partition, filter, order: order, cancellationToken: token),
+            (page, token) => FetchSurelyAsync(topic, page, partition, filter, ReadConsistency.Local, order, token),
             TransferDuration,
             ReceiveLimit,
             readers: 1,
@@ -325,10 +325,13 @@ public sealed partial class WiberClient
         }
     }
 
-    /// <summary>The parameter behind others; none for what a node does by default.</summary>
+    private Task<Attempt> ExchangePageAsync(ApiRequest request, ReadBarrier? barrier, CancellationToken cancellationToken) =>
+        barrier?.ExchangeAsync(_sender, request, cancellationToken) ?? _sender.ExchangeAsync(request, cancellationToken);
+
+    /// <summary>The default is sent too, because that of older nodes is local.</summary>
     private static string Query(ReadConsistency consistency) => consistency switch
     {
-        ReadConsistency.Local => "",
+        ReadConsistency.Local => "&consistency=local",
         ReadConsistency.Leader => "&consistency=leader",
         ReadConsistency.Linearizable => "&consistency=linearizable",
         _ => throw new ArgumentOutOfRangeException(nameof(consistency), consistency, null),
@@ -340,8 +343,8 @@ public sealed partial class WiberClient
     private const int FetchBytesDefault = 1 << 20;
 
     /// <summary>
-    /// Fetches one page of a partition as the encoded batches stored in the log, for high throughput. Any node can respond,
-    /// preferably the leader; a follower might lag slightly.
+    /// Fetches one page of a partition as the encoded batches stored in the log, for high throughput. By default, the read
+    /// includes every message that was acknowledged before the call, or fails.
     /// </summary>
     /// <param name="topic">The topic.</param>
     /// <param name="partition">The zero-based partition.</param>
@@ -356,17 +359,21 @@ public sealed partial class WiberClient
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="WiberApiException">The request was rejected, or no node responded in time.</exception>
     /// <exception cref="DamagedBatchException">The response is corrupt.</exception>
-    public async Task<BatchFetchAnswer> FetchBatchesAsync(
+    public Task<BatchFetchAnswer> FetchBatchesAsync(
         string topic,
         int partition,
         long offset,
         int bytesMax = FetchBytesDefault,
         TimeSpan? wait = null,
-        ReadConsistency consistency = ReadConsistency.Local,
-        CancellationToken cancellationToken = default)
+        ReadConsistency consistency = ReadConsistency.Linearizable,
+        CancellationToken cancellationToken = default) =>
+        FetchBatchPageAsync(topic, partition, offset, bytesMax, wait ?? TimeSpan.Zero, consistency, barrier: null, cancellationToken);
+
+    private async Task<BatchFetchAnswer> FetchBatchPageAsync(
+        string topic, int partition, long offset, int bytesMax, TimeSpan waiting, ReadConsistency consistency, ReadBarrier? barrier,
+        CancellationToken cancellationToken)
     {
-        TimeSpan waiting = wait ?? TimeSpan.Zero;
-        PooledRead? pooled = IsLocalLongPoll(waiting, consistency) ? PoolRead(topic, partition) : null;
+        PooledRead? pooled = IsPoolable(waiting, consistency) ? PoolRead(topic, partition) : null;
         BatchFetchAnswer? page = null;
         await (pooled?.LongPollAsync(waiting, SendAsync, cancellationToken) ?? SendAsync(waiting)).ConfigureAwait(false);
         return page!;
@@ -378,7 +385,7 @@ public sealed partial class WiberClient
                 CultureInfo.InvariantCulture,
                 $"partition={partition}&offset={offset}&bytesMax={bytesMax}&waitMs={(long)allowed.TotalMilliseconds}");
             ApiRequest request = GetPage($"{TopicPath(topic)}/batches?{query}{Query(consistency)}", allowed, isPooled: pooled is not null);
-            Attempt attempt = await _sender.ExchangeAsync(request with { Headers = NewestBatches }, cancellationToken).ConfigureAwait(false);
+            Attempt attempt = await ExchangePageAsync(request with { Headers = NewestBatches }, barrier, cancellationToken).ConfigureAwait(false);
             page = new BatchFetchAnswer
             {
                 Batches = FetchedBatch.ReadAll(attempt.Answer, offset),
@@ -396,7 +403,7 @@ public sealed partial class WiberClient
 
     /// <summary>
     /// Reads a partition from an offset to its end as the batches that were published, prefetching the next page. This is the
-    /// fastest way to read many messages. The leader serves the read, so it includes all previously acknowledged messages.
+    /// fastest way to read many messages. It includes every message that was acknowledged before the call.
     /// </summary>
     /// <param name="topic">The topic.</param>
     /// <param name="partition">The zero-based partition.</param>
@@ -415,8 +422,9 @@ public sealed partial class WiberClient
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task<BatchFetchAnswer> FetchAsync(long from) => FetchBatchesAsync(
-            topic, partition, from, bytesMax, consistency: ReadConsistency.Leader, cancellationToken: reading.Token);
+        var barrier = new ReadBarrier();
+        Task<BatchFetchAnswer> FetchAsync(long from) => FetchBatchPageAsync(
+            topic, partition, from, bytesMax, TimeSpan.Zero, ReadConsistency.Linearizable, barrier, reading.Token);
 
         Task<BatchFetchAnswer>? coming = FetchAsync(offset);
         try

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
+using Wiber.Client.Reading;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;
@@ -9,9 +10,12 @@ public sealed partial class WiberClient
 {
     /// <summary>Lists the topics.</summary>
     /// <exception cref="WiberApiException">The request was rejected, or no node responded in time.</exception>
-    public async Task<IReadOnlyList<TopicDescription>> GetTopicsAsync(CancellationToken cancellationToken = default)
+    public Task<IReadOnlyList<TopicDescription>> GetTopicsAsync(CancellationToken cancellationToken = default) =>
+        ListTopicsAsync(_options.MetadataConsistency, cancellationToken);
+
+    internal async Task<IReadOnlyList<TopicDescription>> ListTopicsAsync(ReadConsistency consistency, CancellationToken cancellationToken)
     {
-        byte[] answer = await _sender.SendAsync(Get("/v1/topics", TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
+        byte[] answer = await _sender.SendAsync(GetMetadata("/v1/topics", consistency), cancellationToken).ConfigureAwait(false);
         return Read(answer, WiberJsonContext.Default.TopicList).Topics;
     }
 
@@ -19,7 +23,7 @@ public sealed partial class WiberClient
     /// <exception cref="WiberApiException">The topic does not exist, or no node responded in time.</exception>
     public async Task<TopicDescription> GetTopicAsync(string topic, CancellationToken cancellationToken = default)
     {
-        byte[] answer = await _sender.SendAsync(Get(TopicPath(topic), TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
+        byte[] answer = await _sender.SendAsync(GetMetadata(TopicPath(topic)), cancellationToken).ConfigureAwait(false);
         return Read(answer, WiberJsonContext.Default.TopicDescription);
     }
 
@@ -65,6 +69,11 @@ public sealed partial class WiberClient
         string path = string.Create(CultureInfo.InvariantCulture, $"{TopicPath(topic)}/messages/{offset}?partition={partition}");
         return DeleteAsync(path, WiberErrorCodes.UnknownMessage, cancellationToken);
     }
+
+    private ApiRequest GetMetadata(string pathAndQuery, ReadConsistency? consistency = null) => Get(pathAndQuery, TimeSpan.Zero) with
+    {
+        Headers = (consistency ?? _options.MetadataConsistency) == ReadConsistency.Local ? ReadBarrier.LocalHeaders : null,
+    };
 
     private async Task<TopicDescription> ChangeTopicAsync<T>(
         HttpMethod method, string path, T body, JsonTypeInfo<T> type, CancellationToken cancellationToken)

@@ -28,9 +28,9 @@ public sealed partial class WiberClient : IWaitRoute
             : null;
     }
 
-    /// <summary>The shared poll watches one node's own state, which may lag.</summary>
-    private static bool IsLocalLongPoll(TimeSpan wait, ReadConsistency consistency) =>
-        consistency == ReadConsistency.Local && wait > TimeSpan.Zero && wait <= LongPollMax;
+    /// <summary>The shared poll watches any node. It only wakes a read, whose fetches have their own consistency.</summary>
+    private static bool IsPoolable(TimeSpan wait, ReadConsistency consistency) =>
+        consistency != ReadConsistency.Leader && wait > TimeSpan.Zero && wait <= LongPollMax;
 
     /// <summary>Runs a caller's long poll in the pool. The first response fixes the position, so no later message is skipped.</summary>
     private static Task<FetchAnswer> LongPollAsync(

@@ -269,6 +269,15 @@ public sealed record WiberClientOptions
     internal bool UsesShellRemedies { get; init; }
 
     /// <summary>
+    /// Gets the consistency with which topics and consumer groups are listed and described, including their offsets and lag. Any value
+    /// other than <see cref="ReadConsistency.Local"/> includes every acknowledged change, and fails without a majority.
+    /// </summary>
+    public ReadConsistency MetadataConsistency { get; init; } = ReadConsistency.Linearizable;
+
+    /// <summary>The front end's option for a local read, which an error names; null if there is none.</summary>
+    internal string? LocalReadOption { get; init; } = "ReadConsistency.Local";
+
+    /// <summary>
     /// Gets the API token. If null, the client uses WIBER_TOKEN, the file specified by WIBER_TOKEN_FILE, or login.token next to
     /// cluster.toml. If empty, no token is sent. A token file is reread when a node rejects the token or a connection fails.
     /// If its secret has worked before, consumers and readers report the rejection and wait for a new secret.

@@ -61,7 +61,7 @@ public sealed record MessageFilter
 public enum ReadConsistency
 {
     /// <summary>
-    /// The read sees what the responding node has applied, so a follower might lag slightly. This is the fastest level.
+    /// The read sees what the responding node has applied, which may be stale. It works without a majority.
     /// </summary>
     Local,
 
@@ -73,6 +73,7 @@ public enum ReadConsistency
 
     /// <summary>
     /// The read sees everything acknowledged before it began, on any node, at the cost of a round trip to a majority.
+    /// It fails without a majority. This is the default.
     /// </summary>
     Linearizable,
 }

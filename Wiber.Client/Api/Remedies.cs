@@ -15,6 +15,8 @@ internal static partial class Remedies
     public const string DeleteMistyped = "if the name is wrong, delete it with wiber queue delete or Remove-WiberQueue";
     public const string JoinDeclared = "name only the queue, as in wiber queue run QUEUE or Register-WiberHandler QUEUE";
     public const string ReplaceSchedule = "replace it with --force or -Force";
+    public const string ReadLocally = ", or accept a possibly stale result with ";
+    public const string LocalParameter = "consistency=local";
 
     private static readonly (string Shell, string Library)[] Replacements =
     [
@@ -36,6 +38,10 @@ internal static partial class Remedies
                 (result, each) => result.Replace(each.Shell, each.Library, StringComparison.Ordinal)),
             command => $" with {(command.Groups[1].Value == "create" ? "Create" : "Alter")}TopicAsync"
                 + (command.Groups[2].Success ? " and TopicSettings.CleanupPolicy" : ""));
+
+    /// <summary>Names the caller's option for a local read, or none if its command has no such option.</summary>
+    public static string ForRead(WiberClientOptions client, string text) => text.Replace(
+        ReadLocally + LocalParameter, client.LocalReadOption is { } option ? ReadLocally + option : "", StringComparison.Ordinal);
 
     [GeneratedRegex(@" with: wiber topics (create|alter) \S+( --compact)?")]
     private static partial Regex TopicCommand();

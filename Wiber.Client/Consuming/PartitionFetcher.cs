@@ -23,7 +23,7 @@ internal sealed class PartitionFetcher(
         try
         {
             await using var pages = new PageReader(
-                (page, token) => client.FetchPageAsync(topic, page, partition, cancellationToken: token),
+                (page, token) => client.FetchPageAsync(topic, page, partition, consistency: ReadConsistency.Local, cancellationToken: token),
                 client.TransferDuration,
                 FetchLimit,
                 readers: Math.Max(1, partitions.Count),

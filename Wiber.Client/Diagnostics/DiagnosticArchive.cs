@@ -72,7 +72,7 @@ public sealed class DiagnosticArchive(WiberClient client, ClusterConfig? config,
 
         try
         {
-            var topics = new TopicList { Topics = await client.GetTopicsAsync(cancellationToken).ConfigureAwait(false) };
+            var topics = new TopicList { Topics = await client.ListTopicsAsync(ReadConsistency.Local, cancellationToken).ConfigureAwait(false) };
             Add(zip, "topics.json", JsonSerializer.Serialize(topics, WiberJsonContext.Default.TopicList));
         }
         catch (WiberApiException error)

@@ -126,4 +126,7 @@ internal readonly record struct PageRequest(FetchStart Start, int Limit, int? By
 
     /// <summary>Whether the fetch counts toward <see cref="FetchPool.Connections"/>, unless it is a long poll.</summary>
     public bool IsPooled { get; init; }
+
+    /// <summary>The confirmation that the page shares with the other pages of its read, or null.</summary>
+    public ReadBarrier? Barrier { get; init; }
 }

@@ -17,8 +17,9 @@ public sealed partial class TopicReader
     public async IAsyncEnumerable<Message> ReadOrderedAsync(
         FetchStart start, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        TopicPosition end = (await source.FetchAsync(FetchStart.Latest, 1, cancellationToken).ConfigureAwait(false)).GetPosition();
-        await using PageReader pages = OpenPages(cancellationToken);
+        var barrier = new ReadBarrier();
+        TopicPosition end = (await FetchAsync(new(FetchStart.Latest, 1), barrier, cancellationToken).ConfigureAwait(false)).GetPosition();
+        await using PageReader pages = OpenPages(barrier, cancellationToken);
         long lastProgress = _time.NowMs();
         while (true)
         {
@@ -56,7 +57,7 @@ public sealed partial class TopicReader
         FetchStart start, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         string? told = null;
-        await using PageReader pages = OpenPages(cancellationToken);
+        await using PageReader pages = OpenPages(barrier: null, cancellationToken);
         while (true)
         {
             FetchAnswer? answer = null;

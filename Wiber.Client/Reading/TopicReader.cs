@@ -27,12 +27,13 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
     public async IAsyncEnumerable<Message> ReadAsync(
         FetchStart start, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        FetchAnswer latest = await source.FetchAsync(FetchStart.Latest, 1, cancellationToken).ConfigureAwait(false);
+        var barrier = new ReadBarrier();
+        FetchAnswer latest = await FetchAsync(new(FetchStart.Latest, 1), barrier, cancellationToken).ConfigureAwait(false);
         TopicPosition end = latest.GetPosition();
         var position = new TopicPosition();
         FetchStart next = start;
         SeenKeys? keys = source is ClusterSource { ReadsCurrentValues: true } ? new() : null;
-        await using PageReader pages = OpenPages(cancellationToken);
+        await using PageReader pages = OpenPages(barrier, cancellationToken);
         long lastProgress = _time.NowMs();
         while (true)
         {
@@ -86,11 +87,12 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
         long count, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var pages = new Stack<IReadOnlyList<Message>>();
+        var barrier = new ReadBarrier();
         string? before = null;
         do
         {
             var page = FetchStart.Last((int)Math.Min(count, LastLimit), before);
-            FetchAnswer answer = await source.FetchAsync(page, LastLimit, cancellationToken).ConfigureAwait(false);
+            FetchAnswer answer = await FetchAsync(new(page, LastLimit), barrier, cancellationToken).ConfigureAwait(false);
             pages.Push(answer.Messages);
             count -= answer.Messages.Count;
             before = answer.Before;
@@ -152,17 +154,18 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
     private static bool MayPass(WiberApiException error) =>
         error.IsTransient || error.Code == WiberErrorCodes.UnknownTopic;
 
-    private PageReader OpenPages(CancellationToken cancellationToken)
-    {
-        var cluster = source as ClusterSource;
-        return new PageReader(
-            (page, token) => cluster?.FetchPageAsync(page, token) ?? source.FetchAsync(page.Start, page.Limit, token),
-            cluster?.PageDuration ?? TransferSizer.Target,
-            FetchLimit,
-            readers: 1,
-            _time,
-            cancellationToken);
-    }
+    /// <summary>A read that ends has a barrier. One that follows has none, and reads locally.</summary>
+    private Task<FetchAnswer> FetchAsync(PageRequest page, ReadBarrier? barrier, CancellationToken cancellationToken) =>
+        (source as ClusterSource)?.FetchPageAsync(page with { Barrier = barrier }, isFollowing: barrier is null, cancellationToken)
+        ?? source.FetchAsync(page.Start, page.Limit, cancellationToken);
+
+    private PageReader OpenPages(ReadBarrier? barrier, CancellationToken cancellationToken) => new(
+        (page, token) => FetchAsync(page, barrier, token),
+        (source as ClusterSource)?.PageDuration ?? TransferSizer.Target,
+        FetchLimit,
+        readers: 1,
+        _time,
+        cancellationToken);
 
     /// <summary>The position that a start means now, and what was told last.</summary>
     private async Task<(TopicPosition Position, string? Told)> FindAsync(FetchStart start, CancellationToken cancellationToken)
@@ -172,7 +175,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
         {
             try
             {
-                FetchAnswer answer = await source.FetchAsync(start, 1, cancellationToken).ConfigureAwait(false);
+                FetchAnswer answer = await FetchAsync(new(start, 1), barrier: null, cancellationToken).ConfigureAwait(false);
                 TopicPosition position = answer.GetPosition();
                 foreach (Message message in answer.Messages.Reverse())
                 {
@@ -223,14 +226,14 @@ public interface IMessageSource
 /// <param name="topic">The topic.</param>
 /// <param name="partition">The partition to read, or null for all partitions.</param>
 /// <param name="filter">The filter, or null for all messages.</param>
-/// <param name="consistency">The consistency level of each fetch.</param>
+/// <param name="consistency">The consistency of reads that end. A reader that follows the topic reads locally.</param>
 /// <param name="order">The options for timestamp order, or null for log order.</param>
 public sealed class ClusterSource(
     WiberClient client,
     string topic,
     int? partition = null,
     MessageFilter? filter = null,
-    ReadConsistency consistency = ReadConsistency.Local,
+    ReadConsistency consistency = ReadConsistency.Linearizable,
     TimestampOrder? order = null)
     : IMessageSource
 {
@@ -244,12 +247,13 @@ public sealed class ClusterSource(
     internal TimeSpan PageDuration => client.TransferDuration;
 
     public Task<FetchAnswer> FetchAsync(FetchStart start, int limit, CancellationToken cancellationToken) =>
-        FetchPageAsync(new PageRequest(start, limit), cancellationToken);
+        FetchPageAsync(new PageRequest(start, limit), isFollowing: false, cancellationToken);
 
     public IAsyncEnumerable<Message> ReceiveAsync(FetchStart start, CancellationToken cancellationToken) =>
         client.ReceiveAsync(topic, start, partition, filter, waitsForMajority: false, cancellationToken);
 
-    internal Task<FetchAnswer> FetchPageAsync(PageRequest page, CancellationToken cancellationToken) =>
+    internal Task<FetchAnswer> FetchPageAsync(PageRequest page, bool isFollowing, CancellationToken cancellationToken) =>
         client.FetchSurelyAsync(
-            topic, page with { SentBack = IncludesSentBack ? "true" : "false" }, partition, filter, consistency, order, cancellationToken);
+            topic, page with { SentBack = IncludesSentBack ? "true" : "false" }, partition, filter,
+            isFollowing ? ReadConsistency.Local : consistency, order, cancellationToken);
 }

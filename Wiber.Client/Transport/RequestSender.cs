@@ -95,11 +95,16 @@ internal sealed partial class RequestSender : IDisposable
         }
     }
 
-    private Attempt Reword(Attempt attempt) =>
-        attempt.Error is { Status: >= 400 and < 500 } error && Remedies.For(_options, error.Detail) is var detail
-            && detail != error.Detail
-            ? attempt with { Error = new WiberApiException(error.Code, error.Status, detail) }
-            : attempt;
+    private Attempt Reword(Attempt attempt)
+    {
+        if (attempt.Error is not { Status: >= 400 } error)
+        {
+            return attempt;
+        }
+
+        string detail = error.Status < 500 ? Remedies.For(_options, error.Detail) : Remedies.ForRead(_options, error.Detail);
+        return detail == error.Detail ? attempt : attempt with { Error = new WiberApiException(error.Code, error.Status, detail) };
+    }
 
     /// <summary>The client's one retry loop.</summary>
     private async Task<Attempt> RunAsync(

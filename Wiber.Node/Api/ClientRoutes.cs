@@ -56,10 +56,10 @@ internal sealed class ClientRoutes(IServiceProvider services, RequestKinds kinds
         var topics = services.Create<TopicsEndpoint>();
         routes.MapDelete("/v1/topics/{topic}/messages/{offset}", ToLeader(topics.HandleDeleteMessageAsync));
         routes.MapDelete("/v1/topics/{topic}/messages", ToLeader(WithoutQuery(topics.HandleEmptyAsync)));
-        routes.MapGet("/v1/topics/{topic}", WithoutQuery(topics.HandleOneAsync));
+        routes.MapGet("/v1/topics/{topic}", topics.HandleOneAsync);
         routes.MapPatch("/v1/topics/{topic}", ToLeader(WithoutQuery(topics.HandleAlterAsync)));
         routes.MapDelete("/v1/topics/{topic}", ToLeader(WithoutQuery(topics.HandleDeleteAsync)));
-        routes.MapGet("/v1/topics", WithoutQuery(topics.HandleListAsync));
+        routes.MapGet("/v1/topics", topics.HandleListAsync);
         routes.MapPost("/v1/topics", ToLeader(WithoutQuery(topics.HandleCreateAsync)));
     }
 
@@ -71,7 +71,7 @@ internal sealed class ClientRoutes(IServiceProvider services, RequestKinds kinds
         var jobs = services.Create<JobsEndpoint>();
         var leases = services.Create<LeasesEndpoint>();
         routes.MapGet("/v1/groups", groups.HandleListAsync);
-        routes.MapGet("/v1/groups/{group}", WithoutQuery(groups.HandleOneAsync));
+        routes.MapGet("/v1/groups/{group}", groups.HandleOneAsync);
         routes.MapDelete("/v1/groups/{group}", ToLeader(WithoutQuery(groups.HandleDeleteAsync)));
         routes.MapPost("/v1/groups/{group}/commits", ToLeader(WithoutQuery(groups.HandleCommitAsync)));
         routes.MapPost("/v1/groups/{group}/attempts", ToLeader(WithoutQuery(attempts.HandleAsync)));

@@ -4,6 +4,7 @@ using System.Management.Automation;
 using System.Management.Automation.Language;
 using System.Security;
 using Wiber.Client;
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Connection;
@@ -86,7 +87,8 @@ public abstract class Completer : IArgumentCompleter
     {
         using var patience = new CancellationTokenSource(Patience);
         using ClusterConnection connection = ClusterConnection.Open(
-            target, options with { CallTimeout = Patience, AttemptTimeout = Patience, ConnectTimeout = Patience });
+            target,
+            options with { CallTimeout = Patience, AttemptTimeout = Patience, ConnectTimeout = Patience, MetadataConsistency = ReadConsistency.Local });
         IEnumerable<string> names = await FindAsync(
             connection.Client, connection.Config, bound ?? new Hashtable(), patience.Token).ConfigureAwait(false);
         return names.Order(StringComparer.Ordinal).ToArray();

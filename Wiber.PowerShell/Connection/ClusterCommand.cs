@@ -181,6 +181,9 @@ public abstract class ClusterCommand : WiberCommand
             var options = new WiberClientOptions
             {
                 Report = Detail, ReportThrottling = Warn, Token = Reveal(Token), UsesShellRemedies = true, BaseDirectory = CurrentFolder,
+                LocalReadOption = LocalReadOption,
+                MetadataConsistency =
+                    MyInvocation.BoundParameters.GetValueOrDefault("Consistency") as ReadConsistency? ?? ReadConsistency.Linearizable,
             };
             return Timeout is not null || MyInvocation.BoundParameters.ContainsKey(nameof(RequestTimeout))
                 ? options with { CallTimeout = (TimeSpan)(Timeout ?? RequestTimeout) }

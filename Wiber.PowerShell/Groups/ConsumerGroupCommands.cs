@@ -49,6 +49,10 @@ public sealed class GetWiberConsumerGroupCommand : ClusterCommand
     [ValidateNotNullOrEmpty]
     public string[]? Group { get; set; }
 
+    /// <summary>Specifies the read consistency. Linearizable includes every acknowledged change. Local may be stale, and needs no majority.</summary>
+    [Parameter]
+    public ReadConsistency Consistency { get; set; } = ReadConsistency.Linearizable;
+
     internal override ObjectKind? RelatedKind => ObjectKind.Topic;
 
     internal override void ProcessInput()

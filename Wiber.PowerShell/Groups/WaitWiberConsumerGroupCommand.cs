@@ -28,7 +28,7 @@ namespace Wiber.PowerShell.Groups;
 /// </example>
 /// <example>
 /// <code>
-/// Receive-WiberMessage orders -Queue labeling | ForEach-Object Payload
+/// Receive-WiberMessage orders -Queue labeling | ForEach-Object { $_.Payload }
 /// (Wait-WiberConsumerGroup labeling -PassThru).Dead
 /// </code>
 /// Processes jobs, waits for the other workers of the queue, and returns the number of dead letters.
@@ -83,15 +83,14 @@ public sealed class WaitWiberConsumerGroupCommand : ClusterCommand
         + (group.Jobs is { } jobs ? $" ({jobs.Running} running, {jobs.Retrying} retrying)" : "");
 
     /// <summary>
-    /// Checks a group without lag against its topics. The responding node may lag, and it omits partitions that have neither a member nor
-    /// an offset.
+    /// Checks a group without lag against its topics. A description omits a topic in which the group has neither an
+    /// assignment nor an offset.
     /// </summary>
     /// <returns>What the group has left, or null.</returns>
     private static async Task<string?> FindUnreadAsync(ClusterConnection connection, GroupDescription group, CancellationToken token)
     {
         WiberClient client = connection.Client;
         string[] topics = [.. group.Members.SelectMany(each => each.Topics).Union(group.Partitions.Select(each => each.Topic))];
-        ReadConsistency consistency = connection.Kafka is null ? ReadConsistency.Linearizable : ReadConsistency.Local;
         foreach (string topic in topics)
         {
             var position = new TopicPosition();
@@ -102,8 +101,7 @@ public sealed class WaitWiberConsumerGroupCommand : ClusterCommand
 
             try
             {
-                FetchAnswer end = await client.FetchAsync(topic, FetchStart.Latest, 1, consistency: consistency, cancellationToken: token)
-                    .ConfigureAwait(false);
+                FetchAnswer end = await client.FetchAsync(topic, FetchStart.Latest, 1, cancellationToken: token).ConfigureAwait(false);
                 if (!position.HasReached(end.GetPosition()))
                 {
                     return $"topic {topic} has unread messages";

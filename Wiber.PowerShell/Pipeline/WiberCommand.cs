@@ -15,6 +15,8 @@ namespace Wiber.PowerShell.Pipeline;
 /// </summary>
 public abstract class WiberCommand : PSCmdlet, IDisposable
 {
+    internal const string LocalReadOption = "-Consistency Local";
+
     private const int ProgressId = 7_201;
 
     [ThreadStatic]
@@ -263,8 +265,11 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
         return proceeds;
     }
 
-    private static string MessageOf(Exception error) => error switch
+    /// <summary>Cmdlets share their clients, so a client names -Consistency even to a cmdlet that lacks it.</summary>
+    private string MessageOf(Exception error) => error switch
     {
+        WiberApiException api when !MyInvocation.MyCommand.Parameters.ContainsKey("Consistency") =>
+            api.LocalMessage.Replace(Remedies.ReadLocally + LocalReadOption, "", StringComparison.Ordinal),
         WiberApiException api => api.LocalMessage,
         NodeStartException start => start.LocalMessage,
         _ => error.Message,

@@ -136,6 +136,10 @@ public sealed class GetWiberTopicCommand : ClusterCommand
     [ValidateNotNullOrEmpty]
     public string[]? Topic { get; set; }
 
+    /// <summary>Specifies the read consistency. Linearizable includes every acknowledged change. Local may be stale, and needs no majority.</summary>
+    [Parameter]
+    public ReadConsistency Consistency { get; set; } = ReadConsistency.Linearizable;
+
     internal override ObjectKind? RelatedKind => ObjectKind.Group;
 
     internal override void ProcessInput()

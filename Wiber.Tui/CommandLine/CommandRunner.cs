@@ -49,7 +49,8 @@ internal sealed class CommandRunner(GlobalOptions options, CommandStreams stream
             await streams.Output.FlushAsync(CancellationToken.None);
             return context.KafkaLost.IsCancellationRequested ? throw new CommandException(ExitCode.Failed, KafkaLost) : exitCode;
         }
-        catch (IOException error) when (CommandStreams.IsBrokenPipe(error))
+        catch (Exception error) when (error is IOException write ? CommandStreams.IsBrokenPipe(write)
+            : error is OperationCanceledException && context.IsReaderGone)
         {
             // Whoever reads the output has had enough; there is no one to tell.
             return ExitCode.Failed;
@@ -144,6 +145,15 @@ internal sealed class CommandContext(
     /// <summary>What speaks to a Kafka cluster is gone.</summary>
     public CancellationToken KafkaLost => _kafkaLost.Token;
 
+    /// <summary>Whether <see cref="EndWithReader"/> has canceled the command.</summary>
+    public bool IsReaderGone { get; private set; }
+
+    /// <summary>The value of <c>--consistency</c>, or null if the command has no such option.</summary>
+    public ReadConsistency? Consistency =>
+        Arguments.CommandResult.Command.Options.FirstOrDefault(each => each.Name == "--consistency") is Option<string?> option
+            ? Enum.Parse<ReadConsistency>(Arguments.GetValue(option) ?? nameof(ReadConsistency.Linearizable), ignoreCase: true)
+            : null;
+
     /// <summary>True if results are to be JSON.</summary>
     public bool IsJson => Arguments.GetValue(options.Json);
 
@@ -167,6 +177,26 @@ internal sealed class CommandContext(
     public IReadOnlyList<Uri>? Addresses => ClusterAddresses.TryParse(
         ConfigPath is { Length: > 0 } ? ConfigPath : Environment.GetEnvironmentVariable(ClusterConfig.PathVariable),
         out IReadOnlyList<Uri>? addresses) ? addresses : null;
+
+    /// <summary>Cancels the command when its output pipe is closed. A command that waits would notice that only at its next write.</summary>
+    public void EndWithReader()
+    {
+        if (Streams.IsOutputPipe)
+        {
+            StandardPipe.WatchReader(() =>
+            {
+                IsReaderGone = true;
+                try
+                {
+                    _ending.Cancel();
+                }
+                catch (ObjectDisposedException)
+                {
+                    // The command has ended.
+                }
+            });
+        }
+    }
 
     /// <summary>Writes lines, and flushes them so that no later note overtakes them.</summary>
     public void Print(IEnumerable<string> lines)
@@ -207,6 +237,8 @@ internal sealed class CommandContext(
                 Token = Arguments.GetValue(options.TokenFile) is { } path ? ApiToken.ReadFile(path) : null,
                 TokenPath = Arguments.GetValue(options.TokenFile),
                 UsesShellRemedies = true,
+                MetadataConsistency = Consistency ?? ReadConsistency.Linearizable,
+                LocalReadOption = Consistency is null ? null : "--consistency local",
                 ReportThrottling = text => Error.WriteLine($"wiber: {text}"),
             };
             return HasTimeout ? client with { CallTimeout = Timeout } : client;
@@ -237,10 +269,7 @@ internal sealed class CommandContext(
         return client;
     }
 
-    /// <summary>
-    /// A client whose first choice is the leader: a follower may not know yet what was acknowledged a moment ago, and who runs
-    /// <c>send</c> and then <c>history</c> expects to find it.
-    /// </summary>
+    /// <summary>A client whose first choice is the leader, which has the newest state.</summary>
     public async Task<WiberClient> ConnectToLeaderAsync(ClusterConfig config)
     {
         WiberClient client = ConnectIfRunning(config);

@@ -218,7 +218,8 @@ internal static class NodeReader
         FetchStart next = FetchStart.Earliest;
         while (true)
         {
-            FetchAnswer answer = await client.FetchAsync(topic, next, FetchLimit, cancellationToken: cancellationToken);
+            FetchAnswer answer = await client.FetchAsync(
+                topic, next, FetchLimit, consistency: ReadConsistency.Local, cancellationToken: cancellationToken);
             read.AddRange(answer.Messages.Select(ToReadMessage));
             next = FetchStart.At(answer.NextOffset);
             bool isAtEnd = answer.Messages.Count == 0 || answer.NextOffset >= answer.EndOffset;

@@ -15,6 +15,11 @@ internal static class WatchRun
 
     public static async Task<int> RunAsync(CommandContext context, WebhookReceiver? webhook, string[] program, TimeSpan timeLimit)
     {
+        if (webhook is null && program is [])
+        {
+            context.EndWithReader();
+        }
+
         using var streams = new WorkerStreams(context.Streams);
         using var reader = new ProblemReader(
             context.Addresses is null ? context.LoadConfig() : null, context.Addresses ?? [], context.ClientOptions,

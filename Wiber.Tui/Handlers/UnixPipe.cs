@@ -25,7 +25,7 @@ internal static partial class UnixPipe
     }
 
     [LibraryImport("libc", EntryPoint = "poll", SetLastError = true)]
-    private static partial int Poll(ref PollRequest request, nuint count, int timeoutMs);
+    public static partial int Poll(ref PollRequest request, nuint count, int timeoutMs);
 
-    private readonly record struct PollRequest(int Descriptor, short Events, short Returned);
+    public readonly record struct PollRequest(int Descriptor, short Events, short Returned);
 }

@@ -2,6 +2,7 @@ using System.Text;
 using Terminal.Gui.App;
 using Terminal.Gui.Drivers;
 using Wiber.Client;
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
@@ -35,9 +36,9 @@ internal sealed class MonitorSession(ClusterConfig config, MonitorOptions option
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using var client = new WiberClient(config, options.Client);
-        using var polling = new WiberClient(
-            config, options.Client.WithIdleTimeout(PollTimeout) with { AttemptTimeout = PollTimeout / 2 });
+        WiberClientOptions local = options.Client with { MetadataConsistency = ReadConsistency.Local };
+        using var client = new WiberClient(config, local);
+        using var polling = new WiberClient(config, local.WithIdleTimeout(PollTimeout) with { AttemptTimeout = PollTimeout / 2 });
         var roster = new NodeRoster(config, polling, _queue, _time, GuardAsync);
         var effects = new EffectRunner(roster, client, _queue);
 

@@ -12,7 +12,7 @@ internal sealed record CommandStreams
     private const int DefaultWidth = 80;
 
     /// <summary>EPIPE.</summary>
-    private const int BrokenPipeUnix = 32;
+    public const int BrokenPipeUnix = 32;
 
     /// <summary>ERROR_BROKEN_PIPE, and ERROR_NO_DATA while the reader is on its way out.</summary>
     private const int BrokenPipeWindows = 109;
@@ -38,6 +38,9 @@ internal sealed record CommandStreams
 
     /// <summary>True if results go to a terminal, which must not be steered by what a message holds.</summary>
     public bool IsOutputTerminal { get; init; }
+
+    /// <summary>True if results go to the process's standard output, and that is a pipe or a socket.</summary>
+    public bool IsOutputPipe { get; init; }
 
     /// <summary>True if results go nowhere, for the process was started without standard output.</summary>
     public bool IsOutputClosed { get; init; }
@@ -69,6 +72,7 @@ internal sealed record CommandStreams
             Error = Console.Error,
             IsInputTerminal = !Console.IsInputRedirected,
             IsOutputTerminal = isTerminal,
+            IsOutputPipe = output is FileStream pipe && StandardPipe.IsPipe(pipe.SafeFileHandle),
             IsOutputClosed = !StandardDescriptor.IsGiven(StandardDescriptor.Output),
             IsErrorTerminal = !Console.IsErrorRedirected,
             UsesColor = isTerminal && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("NO_COLOR"))

@@ -102,9 +102,7 @@ internal static class BackupVerbs
             }
 
             using WiberClient client = context.Connect(config);
-            ReadConsistency wanted = context.Arguments.GetValue(consistency) is null
-                ? ReadConsistency.Linearizable
-                : ConsistencyOption.Read(context.Arguments, consistency);
+            ReadConsistency wanted = context.Consistency.GetValueOrDefault();
             return Finish(await WithProgressAsync(context, file, shown => isSalvage
                 ? client.SalvageAsync(shown, id, wanted, context.CancellationToken)
                 : client.BackupAsync(shown, id, wanted, context.CancellationToken)));

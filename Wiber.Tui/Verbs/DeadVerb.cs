@@ -59,6 +59,7 @@ internal static class DeadVerb
             """);
         Argument<string> topic = AddTopic(verb);
         Option<int?> partition = AddPartition(verb);
+        verb.Options.Add(ConsistencyOption.Create());
         runner.Bind(verb, async context =>
         {
             using WiberClient client = await context.ConnectToLeaderAsync(await context.LoadClusterAsync());
@@ -221,7 +222,8 @@ internal static class DeadVerb
     private static async IAsyncEnumerable<DeadLetter> ReadAsync(
         WiberClient client, CommandContext context, string topic, int? partition)
     {
-        var reader = new TopicReader(new ClusterSource(client, topic, partition), context.Error.WriteLine);
+        var source = new ClusterSource(client, topic, partition, consistency: context.Consistency ?? ReadConsistency.Linearizable);
+        var reader = new TopicReader(source, context.Error.WriteLine);
         bool isFound = false;
         await foreach (Message message in reader.ReadAsync(FetchStart.Earliest, context.CancellationToken))
         {
@@ -236,7 +238,7 @@ internal static class DeadVerb
         string deadTopic = topic + DeadLetter.TopicSuffix;
         if (!isFound && (await client.GetTopicsAsync(context.CancellationToken)).Any(each => each.Topic == deadTopic))
         {
-            context.Error.WriteLine($"wiber: the messages that failed in topic {topic} are in another topic; specify {deadTopic}");
+            throw new CommandException(ExitCode.Usage, $"the messages that failed in topic {topic} are in another topic; specify {deadTopic}");
         }
     }
 

@@ -19,7 +19,7 @@ internal static class HistoryVerb
               wiber history chat
               wiber history chat 100 --json
               wiber history orders 20 --sender ana --text refund
-              wiber history orders --consistency linearizable
+              wiber history orders --consistency local
             """);
         var topic = new Argument<string>("TOPIC") { Description = "The topic." };
         var count = new Argument<long>("N")
@@ -28,12 +28,11 @@ internal static class HistoryVerb
             DefaultValueFactory = _ => CountDefault,
             CustomParser = NumberRule.Whole("N", 1),
         };
-        Option<string?> consistency = ConsistencyOption.Create();
         var filters = new FilterOptions();
         verb.Arguments.Add(topic);
         verb.Arguments.Add(count);
         filters.AddTo(verb);
-        verb.Options.Add(consistency);
+        verb.Options.Add(ConsistencyOption.Create());
         runner.AddKafka(verb);
         runner.Bind(verb, async context =>
         {
@@ -43,7 +42,7 @@ internal static class HistoryVerb
                 context.Arguments.GetRequiredValue(topic),
                 filters.Partition(context.Arguments),
                 filters.Read(context.Arguments),
-                ConsistencyOption.Read(context.Arguments, consistency));
+                context.Consistency.GetValueOrDefault());
             var reader = new TopicReader(source, context.Error.WriteLine);
             await MessagePrinter.PrintAsync(
                 context, token => reader.ReadLastAsync(context.Arguments.GetValue(count), token), countMax: null);

@@ -27,6 +27,7 @@ internal static class JobFollowing
             context.Error.WriteLine($"wiber: job {name} is {job.State}");
         }
 
+        context.EndWithReader();
         await foreach (JobLinePage page in client.FollowPagesAsync(job.Queue, job.ToRange(), context.CancellationToken))
         {
             job = page.Job;

@@ -47,6 +47,11 @@ internal static class LogsVerb
             NodeConfig found = CommandContext.FindNode(config, context.Arguments.GetRequiredValue(node));
             var log = new NodeLog(found, context.ConnectLazily(config), context.Arguments.GetValue(raw));
             long lineCount = context.Arguments.GetValue(tail);
+            if (context.Arguments.GetValue(follow))
+            {
+                context.EndWithReader();
+            }
+
             try
             {
                 await LinePrinter.PrintAsync(

@@ -27,27 +27,20 @@ internal static class AcksOption
     };
 }
 
-/// <summary>The option <c>--consistency</c> of verbs that read once.</summary>
+/// <summary>The option <c>--consistency</c> of verbs that read once. <see cref="CommandContext.Consistency"/> has its value.</summary>
 internal static class ConsistencyOption
 {
     public static Option<string?> Create()
     {
         var option = new Option<string?>("--consistency")
         {
-            Description = "The read consistency: the state of the responding node (local), the state of the leader (leader), or everything "
-                + "acknowledged before the read (linearizable). Default: local, trying the leader first.",
+            Description = "linearizable includes everything acknowledged before the read, or fails. leader and local may be stale, and "
+                + "local works without a majority. Default: linearizable.",
             HelpName = "local|leader|linearizable",
         };
         option.AcceptOnlyFromAmong("local", "leader", "linearizable");
         return option;
     }
-
-    public static ReadConsistency Read(ParseResult arguments, Option<string?> option) => arguments.GetValue(option) switch
-    {
-        "leader" => ReadConsistency.Leader,
-        "linearizable" => ReadConsistency.Linearizable,
-        _ => ReadConsistency.Local,
-    };
 }
 
 /// <summary>The option <c>--header NAME=VALUE</c>, which may be repeated.</summary>

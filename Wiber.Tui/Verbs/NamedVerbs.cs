@@ -29,6 +29,7 @@ internal sealed class NamedVerbs<T>(
         var verb = new Verb(name, summary, notes);
         var all = new Option<bool>("--all") { Description = $"In a terminal, include the {name} of queues. Other output always has them." };
         verb.Options.Add(all);
+        verb.Options.Add(ConsistencyOption.Create());
         runner.AddKafka(verb);
         runner.Bind(verb, async context =>
         {
@@ -53,6 +54,7 @@ internal sealed class NamedVerbs<T>(
     public Verb CreateDescribe(string summary, string notes, Func<WiberClient, string, CancellationToken, Task<T>> find)
     {
         var verb = new Verb("describe", summary, notes);
+        verb.Options.Add(ConsistencyOption.Create());
         Argument<string> name = AddName(verb);
         runner.Bind(verb, async context =>
         {

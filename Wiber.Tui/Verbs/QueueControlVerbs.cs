@@ -22,6 +22,7 @@ internal static class QueueControlVerbs
             Examples:
               wiber queue list
             """);
+        verb.Options.Add(ConsistencyOption.Create());
         runner.Bind(verb, ListAsync);
         return verb;
     }

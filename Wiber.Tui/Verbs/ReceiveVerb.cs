@@ -26,8 +26,9 @@ internal static class ReceiveVerb
             not exist yet.
 
             With --group, shares the partitions with the other members of the group, resumes from the committed offsets, and commits
-            the messages it has printed. It runs until interrupted or until --max is reached. If the process dies after printing a
-            message but before committing it, the message is redelivered, unless you specify --at-most-once.
+            the messages it has printed; in a pipe, those that the next command has read. It runs until interrupted, until --max is
+            reached or until the pipe is closed. If the process dies after printing a message but before committing it, the message is
+            redelivered, unless you specify --at-most-once. To commit a message only after a program has succeeded, use wiber run.
 
             With --queue, does the same as a worker of a queue: any number of workers share the messages, even of one partition,
             and only messages with the same key keep their order.
@@ -118,6 +119,11 @@ internal static class ReceiveVerb
         {
             ParseResult arguments = context.Arguments;
             string name = arguments.GetRequiredValue(topic);
+            if (arguments.GetValue(follow) || membership.FindName(arguments) is not null)
+            {
+                context.EndWithReader();
+            }
+
             if (membership.FindName(arguments) is { } groupName)
             {
                 GroupConsumerOptions options = membership.Read(context, name) with
@@ -167,7 +173,7 @@ internal static class ReceiveVerb
                     name,
                     filters.Partition(arguments),
                     filters.Read(arguments),
-                    ConsistencyOption.Read(arguments, consistency),
+                    context.Consistency.GetValueOrDefault(),
                     byTime),
                 text => context.Error.WriteLine($"wiber: {text}"));
         });
@@ -177,11 +183,21 @@ internal static class ReceiveVerb
     private static async Task ConsumeAsync(
         CommandContext context, string group, GroupConsumerOptions options, long? countMax)
     {
+        bool isPaced = context.Streams.IsOutputPipe && StandardPipe.CanDrain;
+        if (context.Streams.IsOutputPipe && !isPaced && options.Delivery == Delivery.AtLeastOnce)
+        {
+            throw new CommandException(
+                ExitCode.Usage,
+                "cannot commit messages that go to a pipe, because this system does not report whether they were read; "
+                    + "use wiber run, redirect the output to a file, or with --group specify --at-most-once");
+        }
+
         using WiberClient client = await context.ConnectAsync();
 
-        // What is committed must have been printed, and not only into a buffer.
-        await using var output = new UnforgivingWriter(context.Output);
-        options = options with { BeforeCommit = output.FlushAsync };
+        // A committed line must have left this process's buffer, and the pipe.
+        await using var paced = new PacedWriter(context.Output, () => StandardPipe.Drain(context.CancellationToken), TimeProvider.System);
+        await using var output = new UnforgivingWriter(isPaced ? paced : context.Output);
+        options = options with { BeforeCommit = token => isPaced && !paced.HasUnreadLines ? Task.CompletedTask : output.FlushAsync(token) };
         await using GroupConsumer consumer = await GroupConsumer.JoinAsync(client, group, options, context.CancellationToken);
         context.Error.WriteLine($"wiber: {ConsumerArguments.Describe(consumer, options)}");
         await MessagePrinter.PrintAsync(context, output, consumer.ReceiveAsync, countMax);

@@ -62,6 +62,11 @@ internal static class StatusVerb
     {
         ClusterConfig config = await context.LoadClusterAsync();
         using WiberClient client = context.Connect(config);
+        if (watchSeconds is not null)
+        {
+            context.EndWithReader();
+        }
+
         while (true)
         {
             Print(context, await client.GetClusterStatusAsync(context.CancellationToken));

@@ -226,7 +226,7 @@ internal static class WorkerInstallVerb
     {
         ClusterConfig config = await context.LoadClusterAsync();
         using WiberClient client = context.Connect(config);
-        await client.GetTopicsAsync(context.CancellationToken);
+        await client.ListTopicsAsync(ReadConsistency.Local, context.CancellationToken);
         await (program.Check?.Invoke(client) ?? Task.CompletedTask);
         string? token = context.ClientOptions.Token ?? ApiToken.FromEnvironment();
         if (token is null && (token = ClientLogin.Find(config)) is not null)

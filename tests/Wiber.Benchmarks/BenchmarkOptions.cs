@@ -50,6 +50,10 @@ internal sealed record BenchmarkOptions
 
           --causes N,...             the numbers of dead jobs, such as 10000,100000
 
+        Or it compares a default read with a local read and a commit, on the leader and on a follower.
+
+          --reads N                  the number of each, such as 10000
+
         Or it measures the performance goals, in about ten minutes. --markdown replaces only their section, too.
 
           --goals                    all goals, with --sizes 256 --seconds 2 --warm-up 1 --messages 2000000; later options override these.
@@ -140,6 +144,9 @@ internal sealed record BenchmarkOptions
     /// <summary>The numbers of dead jobs whose causes are counted.</summary>
     public IReadOnlyList<int> DeadJobs { get; init; } = [];
 
+    /// <summary>How many default reads are compared with local reads and commits.</summary>
+    public int ReadCount { get; init; }
+
     /// <summary>The everyday cases to measure.</summary>
     public IReadOnlyList<string> Cases { get; init; } = [];
 
@@ -218,6 +225,7 @@ internal sealed record BenchmarkOptions
                 "--cases" => options with { Cases = value == "all" ? EverydayCase.Ids : Choices(name, value, EverydayCase.Ids) },
                 "--causes" => options with { DeadJobs =
                     [.. value.Split(',').Select(count => (int)Number(name, count, 10, 1_000_000)).Distinct()] },
+                "--reads" => options with { ReadCount = (int)Number(name, value, 1, 1_000_000) },
                 "--lines" => options with { Lines = [.. value.Split(',').Select(count => (long)Number(name, count, 2, 100_000_000))] },
                 "--links" => options with { LinkMegabits = [.. value.Split(',').Select(rate => Number(name, rate, 0.1, 100))] },
                 "--pauses" => options with { Faults = value == "all" ? Fault.Names : Choices(name, value, Fault.Names) },

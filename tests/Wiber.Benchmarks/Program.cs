@@ -7,6 +7,7 @@ using Wiber.Benchmarks.Goals;
 using Wiber.Benchmarks.Jobs;
 using Wiber.Benchmarks.Links;
 using Wiber.Benchmarks.Pauses;
+using Wiber.Benchmarks.Reads;
 using Wiber.Benchmarks.Reports;
 using Wiber.Benchmarks.Systems;
 using Wiber.Benchmarks.Systems.Etcd;
@@ -80,6 +81,11 @@ try
     if (options.DeadJobs.Count > 0)
     {
         return await CauseRun.RunAsync(options, stop.Token);
+    }
+
+    if (options.ReadCount > 0)
+    {
+        return await ReadCostRun.RunAsync(options.ReadCount, stop.Token);
     }
 
     if (options.Faults.Count > 0)

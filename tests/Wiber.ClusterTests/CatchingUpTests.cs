@@ -29,8 +29,9 @@ public sealed class CatchingUpTests
             async () => (await cluster.GetStatusesAsync()).Any(status => status is { Node: "n3", Health: "catching_up" }), "the verdict");
 
         string[] paths =
-            ["/readyz", "/v1/topics", "/v1/topics/t", "/v1/topics/t/messages", "/v1/topics/t/batches", "/v1/groups", "/v1/groups/g"];
-        Assert.All(await Task.WhenAll(paths.Select(GetAsync)), code => Assert.Equal(HttpStatusCode.ServiceUnavailable, code));
+            ["/v1/topics", "/v1/topics/t", "/v1/topics/t/messages", "/v1/topics/t/batches", "/v1/groups", "/v1/groups/g"];
+        IEnumerable<string> localReads = paths.Select(path => $"{path}?consistency=local");
+        Assert.All(await Task.WhenAll(localReads.Append("/readyz").Select(GetAsync)), code => Assert.Equal(HttpStatusCode.ServiceUnavailable, code));
 
         await cluster.Client.HealAsync(wiped);
         await TestCluster.WaitUntilAsync(async () => await GetAsync("/readyz") == HttpStatusCode.OK, "readiness");

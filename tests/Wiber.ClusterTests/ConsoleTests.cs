@@ -175,7 +175,7 @@ public sealed class ConsoleTests : IAsyncLifetime
         await SucceedAsync(null, create);
         await SucceedAsync(null, "send", "state", "new", "--key", "k", "--expected-offset", "0");
         Assert.Equal(1, (await RunAsync(null, create)).ExitCode);
-        string current = await SucceedAsync(null, "history", "state", "--current", "--consistency", "linearizable", "--json");
+        string current = await SucceedAsync(null, "history", "state", "--current", "--json");
         Assert.Equal(["new"], Lines(current).Select(line => Field(line, "payload")));
 
         await SucceedAsync(null, "kill", leader);
@@ -203,6 +203,37 @@ public sealed class ConsoleTests : IAsyncLifetime
         Assert.All(
             down.RootElement.GetProperty("nodes").EnumerateArray(),
             node => Assert.Equal("down", node.GetProperty("state").GetString()));
+    }
+
+    [UnixTheory("needs /bin/sh for a pipeline")]
+    [InlineData("--group g | for i in 1 2 3; do read -r line; sleep 0.1; done", 97)]
+    [InlineData("--queue g | for i in 1 2 3; do read -r line; sleep 0.1; done", 97)]
+    [InlineData("--group g --max 100 | cat", 0)]
+    public async Task Receive_commits_only_the_lines_that_have_left_the_pipe(string pipeline, int lag)
+    {
+        await SucceedAsync(null, "up");
+        await SucceedAsync(string.Join('\n', Enumerable.Range(1, 100)), "send", "t");
+
+        ProgramRun run = await RunPipelineAsync($"receive t {pipeline}");
+
+        if (OperatingSystem.IsLinux())
+        {
+            Assert.Equal($"{lag}", Field(await SucceedAsync(null, "groups", "describe", "g", "--json"), "lag"));
+        }
+        else
+        {
+            Assert.Contains("cannot commit messages that go to a pipe", run.Errors, StringComparison.Ordinal);
+        }
+    }
+
+    [UnixFact("needs /bin/sh for a pipeline")]
+    public async Task A_command_that_follows_ends_with_its_reader()
+    {
+        await SucceedAsync(null, "up");
+        await SucceedAsync(null, "send", "t", "only");
+
+        Assert.EndsWith("only\n", (await RunPipelineAsync("receive t --from earliest --follow | head -n 1")).Output, StringComparison.Ordinal);
+        Assert.Single(Lines((await RunPipelineAsync("logs n1 --follow | head -n 1")).Output));
     }
 
     [UnixTheory("needs /bin/sh to close a standard stream")]
@@ -361,6 +392,9 @@ public sealed class ConsoleTests : IAsyncLifetime
         using JsonDocument document = JsonDocument.Parse(json);
         return document.RootElement.GetProperty(name).ToString();
     }
+
+    private Task<ProgramRun> RunPipelineAsync(string pipeline) => ProgramRun.OfAsync(
+        "/bin/sh", ["-c", $"WIBER_CONFIG=\"$1\" \"$0\" {pipeline}", ProgramRun.Locate("Wiber.Tui", "wiber"), ConfigPath], null, Patience);
 
     private Task WaitForDoctorAsync(string text) => TestCluster.WaitUntilAsync(
         async () => (await RunAsync(null, "doctor", "--json")).Output.Contains(text, StringComparison.Ordinal), text);

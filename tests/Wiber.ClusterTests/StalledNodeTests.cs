@@ -77,7 +77,7 @@ public sealed class StalledNodeTests : IAsyncLifetime, IDisposable
         Assert.Contains("Welcome", await chat.AskAsync("""{"type":"login","sender":"ana"}"""), StringComparison.Ordinal);
         using TcpClient kafka = await ConnectKafkaAsync();
         string[] polls = ["messages?offset=1", "messages?offset=1&order=timestamp", "batches?offset=1"];
-        Task<HttpResponseMessage>[] waiting = [.. polls.Select(poll => GetAsync(node, $"{Topic}/{poll}&waitMs=60000"))];
+        Task<HttpResponseMessage>[] waiting = [.. polls.Select(poll => GetAsync(node, $"{Topic}/{poll}&waitMs=60000&consistency=local"))];
 
         await _cluster.Client.IsolateAsync(node);
         await _cluster.Client.PublishAsync("t", OutgoingMessage.Text("later"));
@@ -98,7 +98,7 @@ public sealed class StalledNodeTests : IAsyncLifetime, IDisposable
         // A reset would throw. TCP does not retransmit it, so it would be lost during a network partition.
         Assert.Equal(0, await kafka.GetStream().ReadAsync(new byte[1], _deadline.Token));
 
-        using HttpResponseMessage local = await GetAsync(node, $"{Topic}/messages?offset=0&waitMs=60000");
+        using HttpResponseMessage local = await GetAsync(node, $"{Topic}/messages?offset=0&waitMs=60000&consistency=local");
         Assert.Contains("before", await local.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         Assert.True(local.Headers.Contains(WiberHeaders.Stalled));
         _http.DefaultRequestHeaders.Accept.ParseAdd("text/event-stream");
@@ -123,15 +123,6 @@ public sealed class StalledNodeTests : IAsyncLifetime, IDisposable
         await TestCluster.WaitUntilAsync(
             () => Task.FromResult(reports.Any(line => line.Contains("lost contact with the majority", StringComparison.Ordinal))),
             "the reader to report the lost majority");
-
-        // A released client fails if it gets nothing but errors.
-        _http.DefaultRequestHeaders.UserAgent.Clear();
-        _http.DefaultRequestHeaders.UserAgent.ParseAdd("Wiber.Client/0.1.0");
-        foreach (HttpStatusCode expected in (HttpStatusCode[])[HttpStatusCode.ServiceUnavailable, HttpStatusCode.OK, HttpStatusCode.ServiceUnavailable])
-        {
-            using HttpResponseMessage response = await _http.GetAsync(new Uri(_leader.ClientUri, $"{Topic}/messages?offset=1&waitMs=1"));
-            Assert.Equal(expected, response.StatusCode);
-        }
 
         Assert.False(IsClosed(kafka));
         await _cluster.Node(_others[0].Id).StartAsync();

@@ -126,6 +126,12 @@ Describe 'Without a majority' {
         $seen.FullyQualifiedErrorId | Should -Match '^(NoLeader|OutcomeUnknown|Unreachable),'
         $seen.ErrorDetails.RecommendedAction | Should -Not -BeNullOrEmpty
         Test-WiberCluster -Quiet | Should -BeFalse
+        foreach ($command in 'Receive-WiberMessage', 'Get-WiberTopic') {
+            $failed = { & $command quorum -RequestTimeout 5 } | Should -Throw -PassThru
+            "$failed" | Should -BeLike '*stale result with -Consistency Local*'
+            & $command quorum -Consistency Local | Should -Not -BeNullOrEmpty
+        }
+
         Start-WiberCluster -Config $cluster.Config -Timeout 60
         (Receive-WiberMessage quorum).Payload | Should -Contain 'kept'
     }

@@ -323,13 +323,14 @@ public sealed class TestCluster : IAsyncDisposable
         return http;
     }
 
-    /// <summary>A client that knows one node only, with the rights of <see cref="Client"/>.</summary>
+    /// <summary>A client that knows one node only, and describes topics and groups as that node has them. It has the rights of <see cref="Client"/>.</summary>
     public WiberClient ClientOf(string node, TimeSpan? callTimeout = null) => new([Address(node).ClientUri], new WiberClientOptions
     {
         CallTimeout = callTimeout ?? Patience,
         StatusTimeout = TestTiming.Default.StatusTimeout,
         Token = AdminToken,
         CertificateAuthority = Config.Tls?.Authority,
+        MetadataConsistency = ReadConsistency.Local,
     });
 
     /// <summary>All messages of a topic's partition as one node has them.</summary>
@@ -340,7 +341,7 @@ public sealed class TestCluster : IAsyncDisposable
         while (true)
         {
             long next = messages.Count == 0 ? 0 : messages[^1].Offset + 1;
-            FetchAnswer answer = await client.FetchAsync(topic, FetchStart.At(next), limit: 10_000);
+            FetchAnswer answer = await client.FetchAsync(topic, FetchStart.At(next), limit: 10_000, consistency: ReadConsistency.Local);
             messages.AddRange(answer.Messages);
             if (answer.Messages.Count == 0 || messages[^1].Offset + 1 >= answer.EndOffset)
             {

@@ -18,9 +18,9 @@ internal sealed class CallErrors
     /// <param name="isCutShort">Whether the call's timeout ended the attempt, so that an earlier error is more useful.</param>
     public void Note(ApiRequest request, WiberApiException error, bool isOfLeader, bool isCutShort)
     {
-        // A reader keeps waiting for a cluster that has nodes but no majority.
+        // A missing majority outranks a node that is down: a follower keeps waiting then, and another reader can read locally.
         bool isUnreachable = error.Code == WiberErrorCodes.Unreachable;
-        bool keepsWaiting = isUnreachable && request.Wait > TimeSpan.Zero && _last is { AwaitsLeader: true };
+        bool keepsWaiting = isUnreachable && (request.Wait > TimeSpan.Zero || !request.IsWrite) && _last is { AwaitsLeader: true };
         if (error.Code == WiberErrorCodes.OtherCluster)
         {
             _otherCluster = error;

@@ -62,7 +62,7 @@ internal sealed class BackupEndpoint(
 
         // First, because an unhealthy node would time out at the gate and blame the leader.
         RequireUsableCopy();
-        await gate.PassAsync(context, consistency);
+        await gate.PassReadAsync(context, consistency);
         RequireUsableCopy();
         HttpResponse response = context.Response;
         response.ContentType = BackupFile.MediaType;

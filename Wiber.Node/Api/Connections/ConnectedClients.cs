@@ -154,7 +154,4 @@ internal sealed class ConnectedClient(string protocol, EndPoint? address, DateTi
 
     /// <summary>Whether its last request may release the admin's own connections, and still needs its response.</summary>
     public bool IsManagingQuotas { get; set; }
-
-    /// <summary>Whether its last long poll was rejected because the node had stalled.</summary>
-    public bool WasLongPollRejected { get; set; }
 }

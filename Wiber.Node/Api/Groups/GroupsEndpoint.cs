@@ -21,7 +21,7 @@ using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 namespace Wiber.Node.Api.Groups;
 
 /// <summary>
-/// <c>GET /v1/groups</c> and <c>GET /v1/groups/{group}</c>: the consumer groups, as this node has applied them;
+/// <c>GET /v1/groups</c> and <c>GET /v1/groups/{group}</c>: the consumer groups;
 /// <c>POST .../commits</c>: commits offsets; <c>POST .../reset</c>: sets where a group without members goes on;
 /// <c>POST .../pause</c> and <c>.../resume</c>: stop and continue its consumption; <c>POST .../limit</c>: limits running jobs;
 /// <c>DELETE /v1/groups/{group}</c>: forgets it. Changes are answered by the leader when they are committed.
@@ -37,9 +37,10 @@ internal sealed class GroupsEndpoint(
 {
     public async Task HandleListAsync(HttpContext context)
     {
-        Query.AllowOnly(context.Request, "contains", "limit");
+        Query.AllowOnly(context.Request, "contains", "limit", "consistency");
         string text = Query.Text(context.Request, "contains") ?? "";
         var limit = (int?)Query.Number(context.Request, "limit", 1, int.MaxValue);
+        await gate.PassReadAsync(context);
         await gate.RequireCompleteListAsync(context.RequestAborted);
         var caller = Caller.Of(context.Request);
         IEnumerable<string> names = (limit is null ? broker.Groups.ListNames() : broker.Groups.ListByActivity())
@@ -60,8 +61,9 @@ internal sealed class GroupsEndpoint(
 
     public async Task HandleOneAsync(HttpContext context)
     {
+        Query.AllowOnly(context.Request, "consistency");
         string group = GroupPath.Group(context);
-        gate.RequireState();
+        await gate.PassReadAsync(context);
         if (broker.Groups.DescribeGroup(group) is null)
         {
             await gate.ConfirmAbsenceAsync(context.RequestAborted);

@@ -42,11 +42,11 @@ internal sealed class OrderedFetch(
             ? OrderedStart.At(cursor)
             : OrderedStart.At(query.Start.Find(broker, query.Topic, query.Partition));
         using var feed = new OrderedFeed(broker, limits, reads, read, order.Limits, start);
-        CancellationToken stalled = StalledReads.BeginLongPoll(context, stall, query.WaitMs);
+        CancellationToken stalled = StalledReads.BeginLongPoll(stall, query.WaitMs);
         List<OrderedMessage> messages = await ReadAsync(feed, query, stalled, context.RequestAborted);
         if (messages.Count == 0 && feed.IsCaughtUp)
         {
-            StalledReads.RejectIfStalled(context, stalled);
+            StalledReads.RejectIfStalled(stalled);
         }
 
         if (broker.FindTopic(query.Topic) is null)

@@ -32,7 +32,7 @@ internal sealed class BatchFetchEndpoint(
     {
         BatchFetchQuery query = BatchFetchQuery.Read(context);
         limits.RequireAnswerRoom(Caller.Of(context.Request));
-        await gate.PassAsync(context, query.Consistency);
+        await gate.PassReadAsync(context, query.Consistency);
         if (broker.FindBounds(query.Topic, query.Partition ?? 0) is null)
         {
             await gate.ConfirmAbsenceAsync(context.RequestAborted);
@@ -63,7 +63,7 @@ internal sealed class BatchFetchEndpoint(
     {
         long offset = query.Offset;
         BatchReadResult result = Read(query, offset);
-        CancellationToken stalled = StalledReads.BeginLongPoll(context, stall, query.WaitMs);
+        CancellationToken stalled = StalledReads.BeginLongPoll(stall, query.WaitMs);
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping, stalled);
         waiting.CancelAfter(query.WaitMs);
         while (IsWaitedFor(result) && query.WaitMs > 0)
@@ -73,7 +73,7 @@ internal sealed class BatchFetchEndpoint(
             Task coming = broker.WaitForMessagesAsync(query.Topic, query.Partition ?? 0, offset, waiting.Token);
             if (!await LongPoll.IsCompletedAsync(coming, context.RequestAborted))
             {
-                StalledReads.RejectIfStalled(context, stalled);
+                StalledReads.RejectIfStalled(stalled);
                 break;
             }
 
@@ -247,7 +247,7 @@ internal sealed record BatchFetchQuery
             Offset = Query.Number(request, "offset", 0, long.MaxValue) ?? 0,
             BytesMax = (int)(Query.Number(request, "bytesMax", 1, MessageBatchLimits.BatchBytesMax) ?? BytesDefault),
             WaitMs = (int)(Query.Number(request, "waitMs", 0, ApiLimits.WaitMsMax) ?? 0),
-            Consistency = Query.Choice(request, "consistency", ReadGate.Local, ReadGate.Leader, ReadGate.Linearizable),
+            Consistency = Query.Choice(request, "consistency", ReadGate.Linearizable, ReadGate.Leader, ReadGate.Local),
         };
     }
 }

@@ -33,7 +33,12 @@ internal sealed class FetchEndpoint(
     {
         FetchQuery query = FetchQuery.Read(context);
         limits.RequireAnswerRoom(Caller.Of(context.Request));
-        await gate.PassAsync(context, query.Consistency);
+        await gate.PassReadAsync(context, query.Consistency);
+        if (query is { Start.Kind: StartKind.Latest, Consistency: ReadGate.Local })
+        {
+            // A follower starts here. Without a majority it starts too early, because waiting for one would skip messages.
+            await gate.TryConfirmAsync(context.RequestAborted);
+        }
 
         // Read before the check, so that a position is never returned with a history that it was not checked against.
         ulong? history = broker.HistoryId;
@@ -113,7 +118,7 @@ internal sealed class FetchEndpoint(
         TopicCursor start = query.Start.Find(broker, query.Topic, query.Partition);
         var source = new MessageSource(broker, limits, read, start.Copy());
         TopicReadResult result = source.Read();
-        CancellationToken stalled = StalledReads.BeginLongPoll(context, stall, query.WaitMs);
+        CancellationToken stalled = StalledReads.BeginLongPoll(stall, query.WaitMs);
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping, stalled);
         waiting.CancelAfter(query.WaitMs);
         while (IsWaitedFor(result) && query.WaitMs > 0 && await source.WaitAsync(waiting.Token, context.RequestAborted))
@@ -123,7 +128,7 @@ internal sealed class FetchEndpoint(
 
         if (IsWaitedFor(result))
         {
-            StalledReads.RejectIfStalled(context, stalled);
+            StalledReads.RejectIfStalled(stalled);
 
             // Messages that do not match have moved the end offset without ending the wait.
             result = query.WaitMs > 0 && !read.Filter.IsNone ? source.Read() : result;
@@ -209,7 +214,7 @@ internal sealed record FetchQuery
             Limit = (int)(Query.Number(request, "limit", 1, ApiLimits.MessagesMax) ?? ApiLimits.MessagesDefault),
             BytesMax = EncodedListAnswer.ReadBytesMax(request),
             WaitMs = (int)(Query.Number(request, "waitMs", 0, ApiLimits.WaitMsMax) ?? 0),
-            Consistency = Query.Choice(request, "consistency", ReadGate.Local, ReadGate.Leader, ReadGate.Linearizable),
+            Consistency = Query.Choice(request, "consistency", ReadGate.Linearizable, ReadGate.Leader, ReadGate.Local),
         };
     }
 

@@ -1,7 +1,11 @@
+using System.Globalization;
+using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using ReadBarrier = Wiber.Client.Reading.ReadBarrier;
+using Remedies = Wiber.Client.Api.Remedies;
 
 namespace Wiber.Node.Api.Reading;
 
@@ -27,6 +31,30 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
     /// <summary>Whether <see cref="ConfirmTermAsync"/> has nothing to wait for.</summary>
     public bool IsTermConfirmed => Volatile.Read(ref _confirmedTerm) == loop.Status.Term.Value;
 
+    /// <summary>Admits a read that takes the <c>consistency</c> parameter, and that any node serves.</summary>
+    /// <exception cref="ProblemException">The read was not confirmed in time.</exception>
+    public Task PassReadAsync(HttpContext context) => PassReadAsync(context, Query.Choice(context.Request, "consistency", Linearizable, Local));
+
+    /// <summary>Admits a read whose caller could have chosen a local one. See <see cref="ReadBarrier"/> for its later pages.</summary>
+    /// <exception cref="ProblemException">Another node leads, or the read was not confirmed in time.</exception>
+    public async Task PassReadAsync(HttpContext context, string consistency)
+    {
+        bool isConfirmed = consistency == Linearizable && Query.Header(context.Request, ReadBarrier.Header) <= applier.AppliedIndex.Value;
+        try
+        {
+            await PassAsync(context, isConfirmed ? Local : consistency);
+        }
+        catch (ProblemException error) when (consistency == Linearizable && error.Problem.Code == ProblemCode.NoLeader)
+        {
+            throw new ProblemException(error.Problem with { Detail = error.Problem.Detail + Remedies.ReadLocally + Remedies.LocalParameter });
+        }
+
+        if (consistency == Linearizable && !isConfirmed)
+        {
+            context.Response.Headers[ReadBarrier.Header] = applier.AppliedIndex.Value.ToString(CultureInfo.InvariantCulture);
+        }
+    }
+
     /// <exception cref="ProblemException">Another node leads, nobody does, or it could not be confirmed in time.</exception>
     public async Task PassAsync(HttpContext context, string consistency)
     {
@@ -37,7 +65,8 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
         }
         else if (consistency == Linearizable)
         {
-            await ConfirmAcrossElectionAsync(context.RequestAborted);
+            // Wiber.Client retries, and another node may have a leader.
+            await ConfirmAcrossElectionAsync(waitsForLeader: !ForwardRule.IsWiberClient(context.Request), context.RequestAborted);
         }
     }
 
@@ -116,8 +145,14 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
     /// A leader change fails the reads in flight. Their clients would try the next node, which may be the silent former leader, so
     /// this node retries with the new leader first.
     /// </summary>
-    private async Task ConfirmAcrossElectionAsync(CancellationToken aborted)
+    /// <exception cref="ProblemException">No leader confirmed the read.</exception>
+    public async Task ConfirmAcrossElectionAsync(bool waitsForLeader, CancellationToken aborted)
     {
+        if (waitsForLeader)
+        {
+            await leadership.WaitAsync(ApiLimits.ReadTimeoutMs, aborted);
+        }
+
         CancellationToken changed = loop.LeaderChanged;
         bool hadLeader = loop.Status.Leader is not null;
         try
@@ -190,7 +225,5 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
     }
 
     private static Problem NotConfirmed() =>
-        Problem.NoLeader() with { Detail =
-            "the leader did not confirm that this node is up to date; retry, or, if the request has that option, "
-            + "use consistency=local to accept a possibly stale read" };
+        Problem.NoLeader() with { Detail = "no leader with a majority confirmed that this node is up to date; retry" };
 }

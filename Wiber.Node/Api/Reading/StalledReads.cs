@@ -1,4 +1,3 @@
-using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Replica;
@@ -29,37 +28,14 @@ internal static class StalledReads
     };
 
     /// <summary>Returns the token that ends a long poll when the node stalls. Pass it to <see cref="RejectIfStalled"/> afterward.</summary>
-    /// <remarks>
-    /// Older versions of Wiber.Client try the next node after a 503, but fail if every node keeps returning it. For them a stalled node
-    /// rejects only every second long poll of a connection, so they move if they can and keep waiting if they cannot. Later versions
-    /// identify themselves with <see cref="WiberHeaders.LeaderWait"/>.
-    /// </remarks>
-    public static CancellationToken BeginLongPoll(HttpContext context, StallWatch stall, int waitMs)
-    {
-        if (waitMs == 0)
-        {
-            return CancellationToken.None;
-        }
-
-        if (context.Features.Get<ConnectedClient>() is { WasLongPollRejected: true } client)
-        {
-            client.WasLongPollRejected = false;
-            if (IsOlderClient(context.Request))
-            {
-                return CancellationToken.None;
-            }
-        }
-
-        return stall.Token;
-    }
+    public static CancellationToken BeginLongPoll(StallWatch stall, int waitMs) => waitMs == 0 ? CancellationToken.None : stall.Token;
 
     /// <summary>Ends a long poll that found no messages with an error if the node has stalled.</summary>
     /// <exception cref="ProblemException">The node has stalled.</exception>
-    public static void RejectIfStalled(HttpContext context, CancellationToken stalled)
+    public static void RejectIfStalled(CancellationToken stalled)
     {
         if (stalled.IsCancellationRequested)
         {
-            context.Features.Get<ConnectedClient>()?.WasLongPollRejected = true;
             throw new ProblemException(Problem);
         }
     }
@@ -73,9 +49,4 @@ internal static class StalledReads
         bool isEventSource = request.Headers.Accept == ServerSentEvents.MediaType && !ForwardRule.IsWiberClient(request);
         return stalled.IsCancellationRequested && !isEventSource ? throw new ProblemException(Problem) : stalled;
     }
-
-    /// <summary>The client of the first release sends no user agent.</summary>
-    private static bool IsOlderClient(HttpRequest request) =>
-        (ForwardRule.IsWiberClient(request) || request.Headers.UserAgent.Count == 0)
-        && !request.Headers.ContainsKey(WiberHeaders.LeaderWait);
 }

@@ -53,6 +53,11 @@ internal sealed class StreamEndpoint(
         StartOffset start = ReadStart(context.Request, partition, order?.Cursor);
         gate.RequireState();
         CancellationToken stalled = StalledReads.BeginStream(context.Request, stall);
+        if (start.Kind == StartKind.Latest)
+        {
+            await gate.TryConfirmAsync(context.RequestAborted);
+        }
+
         await StartQuery.RequireAsync(context, broker, gate, (topic, partition), start, order?.Cursor);
         using LimitUse stream = limits.OpenStream();
         using IMessageFeed source = CreateFeed(read, start, order, Caller.Of(context.Request).Grant?.Name);

@@ -20,8 +20,8 @@ using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 namespace Wiber.Node.Api.Topics;
 
 /// <summary>
-/// <c>GET /v1/topics</c> and <c>GET /v1/topics/{topic}</c>: the topics with their settings and partitions, as this node has applied
-/// them. <c>POST /v1/topics</c>, <c>PATCH</c> and <c>DELETE /v1/topics/{topic}</c>: make, alter and delete them;
+/// <c>GET /v1/topics</c> and <c>GET /v1/topics/{topic}</c>: the topics with their settings and partitions.
+/// <c>POST /v1/topics</c>, <c>PATCH</c> and <c>DELETE /v1/topics/{topic}</c>: make, alter and delete them;
 /// <c>DELETE /v1/topics/{topic}/messages</c>: deletes its messages, and with <c>/{offset}</c> one of them. Changes are answered by the leader when they are
 /// committed.
 /// </summary>
@@ -37,14 +37,17 @@ internal sealed class TopicsEndpoint(
 {
     public async Task HandleListAsync(HttpContext context)
     {
+        Query.AllowOnly(context.Request, "consistency");
+        await gate.PassReadAsync(context);
         await gate.RequireCompleteListAsync(context.RequestAborted);
         await JsonAnswer.WriteAsync(context.Response, json => WriteAll(json, Caller.Of(context.Request)));
     }
 
     public async Task HandleOneAsync(HttpContext context)
     {
+        Query.AllowOnly(context.Request, "consistency");
         string name = Query.Topic(context);
-        gate.RequireState();
+        await gate.PassReadAsync(context);
         if (broker.FindConfig(name) is null)
         {
             await gate.ConfirmAbsenceAsync(context.RequestAborted);

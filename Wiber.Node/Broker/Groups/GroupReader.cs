@@ -139,7 +139,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
     private GroupPartitionDescription[] DescribePartitions(
         ConsumerGroup group, IReadOnlyDictionary<TopicPartition, PartitionOwnership> ownerships) =>
     [
-        .. ownerships.Keys.Union(group.Offsets.Keys).Union(FindAdded(group))
+        .. ownerships.Keys.Union(group.Offsets.Keys).Union(group.Queue is null ? ListTopicPartitions(group) : FindAdded(group))
             .Order()
             .Select(partition => DescribePartition(
                 group, partition, ownerships.TryGetValue(partition, out PartitionOwnership ownership) ? ownership : null)),
@@ -200,13 +200,16 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
     }
 
     /// <summary>Partitions that came while the group was away: nobody owns them, and it never committed there.</summary>
-    public IEnumerable<TopicPartition> FindAdded(ConsumerGroup group) => group.Offsets.Keys
+    public IEnumerable<TopicPartition> FindAdded(ConsumerGroup group) =>
+        ListTopicPartitions(group).Where(partition => group.FindOffset(partition) is null && IsLater(group, partition));
+
+    /// <summary>All partitions of the topics in which a group has an offset. A Kafka consumer commits only where it has read.</summary>
+    private IEnumerable<TopicPartition> ListTopicPartitions(ConsumerGroup group) => group.Offsets.Keys
         .Select(partition => partition.Topic)
         .Distinct()
         .SelectMany(topic => Enumerable
             .Range(0, topics.FindTopic(topics.FindName(topic) ?? "")?.PartitionCount ?? 0)
-            .Select(partition => new TopicPartition(topic, partition)))
-        .Where(partition => group.FindOffset(partition) is null && IsLater(group, partition));
+            .Select(partition => new TopicPartition(topic, partition)));
 
     private string NameOf(TopicPartition partition) => topics.FindName(partition.Topic) ?? "";
 }

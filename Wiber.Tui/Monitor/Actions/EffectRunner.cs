@@ -273,6 +273,7 @@ internal sealed class EffectRunner(NodeRoster roster, WiberClient client, EventQ
             FetchStart.Last(PageMessages, load.Before),
             PageMessages,
             filter: load.Filter,
+            consistency: ReadConsistency.Local,
             cancellationToken: cancellationToken);
         return new MonitorEvent.MessagesLoaded(load.Request, answer, load.Before is not null);
     }

@@ -78,7 +78,8 @@ internal static class RowEffects
             .Take(DeadTopicsMax))
         {
             FetchAnswer page = await client.FetchAsync(
-                topic.Topic, FetchStart.Last(LettersPerTopic, null), LettersPerTopic, cancellationToken: cancellationToken);
+                topic.Topic, FetchStart.Last(LettersPerTopic, null), LettersPerTopic, consistency: ReadConsistency.Local,
+                cancellationToken: cancellationToken);
             letters.AddRange(page.Messages.Select(DeadLetter.Find).OfType<DeadLetter>());
         }
 

@@ -33,6 +33,7 @@ internal sealed class ClusterLine(Look look) : Panel(look)
             new Cell(
                 string.Create(CultureInfo.InvariantCulture, $"{up}/{state.Nodes.Length} up"),
                 up == state.Nodes.Length ? Tone.Good : state.Margin.HasMajority ? Tone.Warning : Tone.Bad),
+            new Cell(up > 0 && !state.Margin.HasMajority ? "  no majority: data may be stale" : "", Tone.Bad),
         ];
     }
 }

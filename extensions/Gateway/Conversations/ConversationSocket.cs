@@ -46,7 +46,7 @@ internal sealed class ConversationSocket(GatewayContext gateway)
         try
         {
             FetchAnswer end = await gateway.Client.FetchAsync(
-                topic, FetchStart.Latest, limit: 1, cancellationToken: cancellationToken);
+                topic, FetchStart.Latest, limit: 1, consistency: ReadConsistency.Local, cancellationToken: cancellationToken);
             return FetchStart.At(end.GetPosition());
         }
         catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownTopic)

@@ -85,7 +85,7 @@ internal sealed class DeadLetterCounter(WiberClient client)
         do
         {
             FetchAnswer answer = await client.FetchAsync(
-                topic, FetchStart.Last(PageMax, before), cancellationToken: cancellationToken);
+                topic, FetchStart.Last(PageMax, before), consistency: ReadConsistency.Local, cancellationToken: cancellationToken);
             letters.AddRange(answer.Messages.Reverse().Select(DeadLetter.Find).OfType<DeadLetter>()
                 .Select(letter => new GivenUp(letter.Group, letter.Topic, letter.Reason, letter.Message.Timestamp)));
             before = answer.Before;

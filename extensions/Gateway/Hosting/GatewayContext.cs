@@ -32,8 +32,11 @@ internal sealed class GatewayContext : IAsyncDisposable
         RequestBytes = new ResourceLimit(GatewayLimits.RequestBytesMax);
         Security = security;
         Cluster = options.Cluster;
-        Client = new WiberClient(options.Cluster, options.Client);
-        _pollOptions = options.Client.WithIdleTimeout(PollTimeout) with { AttemptTimeout = PollTimeout / 2 };
+
+        // The dashboard keeps working without a majority. Relayed requests choose their own consistency.
+        WiberClientOptions local = options.Client with { MetadataConsistency = ReadConsistency.Local, LocalReadOption = Remedies.LocalParameter };
+        Client = new WiberClient(options.Cluster, local);
+        _pollOptions = local.WithIdleTimeout(PollTimeout) with { AttemptTimeout = PollTimeout / 2 };
         Poller = new WiberClient(options.Cluster, _pollOptions);
         Follower = new WiberClient(options.Cluster, options.Client with { ReceiveInterval = FollowInterval });
     }

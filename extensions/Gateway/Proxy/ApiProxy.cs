@@ -2,6 +2,7 @@ using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
 using Wiber.Client.Api;
+using Wiber.Client.Reading;
 using Wiber.Gateway.Hosting;
 
 namespace Wiber.Gateway.Proxy;
@@ -15,9 +16,9 @@ internal sealed class ApiProxy(GatewayContext gateway)
     private const string EventStream = "text/event-stream";
 
     private static readonly string[] PassedHeaders =
-        ["Accept", "Content-Encoding", "Last-Event-ID", WiberHeaders.Producer, WiberHeaders.Sequence];
+        ["Accept", "Content-Encoding", "Last-Event-ID", WiberHeaders.Producer, WiberHeaders.Sequence, ReadBarrier.Header];
 
-    private static readonly string[] AnsweredHeaders = ["Location", "Wiber-Next-Offset", "Wiber-End-Offset"];
+    private static readonly string[] AnsweredHeaders = ["Location", "Wiber-Next-Offset", "Wiber-End-Offset", ReadBarrier.Header];
 
     /// <summary>A node waits no longer than that, whatever it is asked.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromMinutes(1);

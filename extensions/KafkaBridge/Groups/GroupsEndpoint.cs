@@ -49,11 +49,17 @@ internal sealed class GroupsEndpoint(KafkaConnection kafka, TopicOffsets offsets
         Dictionary<TopicPartition, string> owners = found.Members
             .SelectMany(member => member.Assignment.TopicPartitions.Select(each => (each, NameOf(member))))
             .DistinctBy(each => each.each).ToDictionary(each => each.each, each => each.Item2);
+        Metadata metadata = await Task.Run(() => kafka.Admin.GetMetadata(KafkaTimes.Answer), context.RequestAborted);
+
+        // A consumer commits only in the partitions that it has read.
+        HashSet<string> topics = [.. committed.Keys.Select(each => each.Topic)];
         TopicPartition[] partitions =
         [
-            .. committed.Keys.Union(owners.Keys).OrderBy(each => each.Topic, StringComparer.Ordinal).ThenBy(each => each.Partition.Value),
+            .. metadata.Topics.Where(topic => topics.Contains(topic.Topic))
+                .SelectMany(topic => topic.Partitions.Select(each => new TopicPartition(topic.Topic, each.PartitionId)))
+                .Union(committed.Keys).Union(owners.Keys)
+                .OrderBy(each => each.Topic, StringComparer.Ordinal).ThenBy(each => each.Partition.Value),
         ];
-        Metadata metadata = await Task.Run(() => kafka.Admin.GetMetadata(KafkaTimes.Answer), context.RequestAborted);
         Dictionary<TopicPartition, OffsetRange> ranges = await offsets.FindOnlineAsync(metadata.Topics, partitions);
         GroupPartition[] described =
         [

@@ -72,7 +72,7 @@ public sealed class VerifiedProducer(string topic, int batchMessages, int payloa
     public async Task VerifyEndAsync(WiberClient node)
     {
         await VerifyAsync(node, Math.Max(0, Count - batchMessages), ReadConsistency.Local);
-        if ((await node.FetchAsync(topic, FetchStart.At(Count), partition: 0)).Messages.Count > 0)
+        if ((await node.FetchAsync(topic, FetchStart.At(Count), partition: 0, consistency: ReadConsistency.Local)).Messages.Count > 0)
         {
             throw new InvalidDataException($"there are more than the {Count} acknowledged messages");
         }

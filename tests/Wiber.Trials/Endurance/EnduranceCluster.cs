@@ -147,7 +147,7 @@ internal sealed class EnduranceCluster(Hosts hosts, Recorder recorder) : IAsyncD
             while (page?.Complete != true)
             {
                 string start = page is null ? "from=earliest" : $"cursor={Uri.EscapeDataString(page.Cursor!)}";
-                var uri = new Uri(node, $"/v1/topics/{load.Topic}/messages?limit=1000&{start}");
+                var uri = new Uri(node, $"/v1/topics/{load.Topic}/messages?limit=1000&consistency=local&{start}");
                 page = (await Http.GetFromJsonAsync(uri, WiberJsonContext.Default.FetchAnswer))!;
                 foreach (Message message in page.Messages)
                 {

@@ -158,7 +158,7 @@ internal sealed class Events(Hosts hosts, EnduranceCluster cluster, ClientFleet 
             foreach (Member member in cluster.Members)
             {
                 using HttpResponseMessage response =
-                    await guest.GetAsync(new Uri(member.Url, $"/v1/topics/{topic}/messages?limit=1"));
+                    await guest.GetAsync(new Uri(member.Url, $"/v1/topics/{topic}/messages?limit=1&consistency=local"));
                 if (response.StatusCode != expected)
                 {
                     throw new InvalidOperationException(

@@ -138,6 +138,7 @@ internal sealed class LineSession : ClientSession
             return;
         }
 
+        await Gate.TryConfirmAsync(Ended);
         MessageSource source = OpenEnd(topic);
         await AnswerAsync($"OK subscribed {topic}");
         Push(source, messages => WriteAsync("MSG", topic, messages));
@@ -146,6 +147,7 @@ internal sealed class LineSession : ClientSession
     private async Task ShowHistoryAsync(LineCommand.History history)
     {
         Gate.RequireState();
+        await Gate.ConfirmAcrossElectionAsync(waitsForLeader: true, Ended);
         if (history.Count > 0)
         {
             var pages = new HistoryPages(Node.Broker, history.Topic, history.Count, Ended);

@@ -15,7 +15,7 @@ using Wiber.Node.Broker.StateMachine;
 namespace Wiber.Node.Api.Compatibility.Seeds;
 
 /// <summary>
-/// <c>GET /messages</c> and <c>POST /sync</c>: the messages that this node has applied, in the order of their numbers, which is
+/// <c>GET /messages</c> and <c>POST /sync</c>: the messages, in the order of their numbers, which is
 /// the same on every node. One answer has 10,000 messages or 8 MiB at most.
 /// </summary>
 internal sealed class SeedsReadEndpoint(MessageBroker broker, NodeLimits limits, ReadGate gate)
@@ -23,11 +23,11 @@ internal sealed class SeedsReadEndpoint(MessageBroker broker, NodeLimits limits,
     private const int SinceBytesMax = 64 * 1024;
 
     /// <summary>A page: <c>{"messages", "next_after"}</c>; go on with <c>after=next_after</c>.</summary>
-    public Task HandleMessagesAsync(HttpContext context)
+    public async Task HandleMessagesAsync(HttpContext context)
     {
         SeedsQuery query = SeedsQuery.Read(context.Request.Query);
-        TopicReadResult result = Read(context, query.Filter, query.Limit, query.After ?? 0);
-        return WriteAsync(context, result, json => WriteNext(json, result, query));
+        TopicReadResult result = await ReadAsync(context, query.Filter, query.Limit, query.After ?? 0);
+        await WriteAsync(context, result, json => WriteNext(json, result, query));
     }
 
     /// <summary>What came after a number: <c>{"messages"}</c>.</summary>
@@ -36,12 +36,21 @@ internal sealed class SeedsReadEndpoint(MessageBroker broker, NodeLimits limits,
         using RequestBody body = await RequestBody.ReadAsync(
             context.Request, limits.RequestBytes, context.RequestAborted, SinceBytesMax);
         long since = SeedMessageReader.ReadSince(body.Memory);
-        await WriteAsync(context, Read(context, MessageFilter.None, ApiLimits.MessagesMax, since), static _ => { });
+        await WriteAsync(context, await ReadAsync(context, MessageFilter.None, ApiLimits.MessagesMax, since), static _ => { });
     }
 
-    private TopicReadResult Read(HttpContext context, MessageFilter filter, int messagesMax, long after)
+    private async Task<TopicReadResult> ReadAsync(HttpContext context, MessageFilter filter, int messagesMax, long after)
     {
-        gate.RequireState();
+        try
+        {
+            await gate.PassReadAsync(context);
+        }
+        catch (ProblemException error) when (error.Problem.Code == ProblemCode.NoLeader)
+        {
+            // This API replaces the detail of no_leader with a fixed text about writes.
+            throw new ProblemException(Problem.NotReady(error.Problem.Detail));
+        }
+
         limits.RequireAnswerRoom(Caller.Of(context.Request));
         var read = new TopicRead
         {

@@ -96,7 +96,8 @@ internal sealed class DeliveriesFeed(GatewayContext gateway, TopicWatch watch, O
     {
         try
         {
-            return await gateway.Poller.FetchAsync(topic, FetchStart.Last(messagesMax), cancellationToken: cancellationToken);
+            return await gateway.Poller.FetchAsync(
+                topic, FetchStart.Last(messagesMax), consistency: ReadConsistency.Local, cancellationToken: cancellationToken);
         }
         catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownTopic)
         {

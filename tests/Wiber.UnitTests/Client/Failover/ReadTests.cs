@@ -28,7 +28,7 @@ public sealed class ReadTests
 
         FetchAnswer answer = await client.FetchAsync("t", FetchStart.At(5), 3, TimeSpan.FromMilliseconds(50), partition: 2);
 
-        Assert.Equal("/v1/topics/t/messages?offset=5&limit=3&waitMs=50&partition=2", Assert.Single(node.Requests).Target);
+        Assert.Equal("/v1/topics/t/messages?offset=5&limit=3&waitMs=50&partition=2&consistency=linearizable", Assert.Single(node.Requests).Target);
         Assert.Equal((8L, 9L), (answer.NextOffset, answer.EndOffset));
         Message json = answer.Messages[0];
         Assert.Equal(("a", "k", "s", "r", "v"), (json.Id, json.Key, json.Sender, json.Recipient, json.Headers!["h"]));
@@ -41,7 +41,7 @@ public sealed class ReadTests
     }
 
     [Theory]
-    [InlineData(ReadConsistency.Local, "")]
+    [InlineData(ReadConsistency.Local, "&consistency=local")]
     [InlineData(ReadConsistency.Leader, "&consistency=leader")]
     [InlineData(ReadConsistency.Linearizable, "&consistency=linearizable")]
     public async Task A_fetch_says_what_it_must_see(ReadConsistency consistency, string parameter)
@@ -148,7 +148,7 @@ public sealed class ReadTests
 
         await client.ReceiveAsync("t", FetchStart.At(0)).Take(2).CountAsync();
 
-        Assert.Equal(["0", "750", "2000"], node.Requests.Take(3).Select(request => request.Target.Split("waitMs=")[1]));
+        Assert.Equal(["0", "750", "2000"], node.Requests.Take(3).Select(request => request.Target.Split("waitMs=")[1].Split('&')[0]));
     }
 
     [Fact]

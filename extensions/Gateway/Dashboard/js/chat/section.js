@@ -1,7 +1,7 @@
 // Direct messages of a conversation: what was said last, and what is said now.
 
 import { addressOf, replaceAddress, visit } from '../core/address.js';
-import { get, path, post } from '../core/api.js';
+import { get, localRead, path, post } from '../core/api.js';
 import { h, setText } from '../core/dom.js';
 import { toast } from '../core/dialog.js';
 import { schedule } from '../core/frame.js';
@@ -91,7 +91,7 @@ export function chatSection(app) {
     setText(status, 'Loading …');
     let place = '';
     try {
-      const answer = await get(path`/v1/topics/${topic}/messages` + `?last=${historyCount}`, ours.signal, parseMessages);
+      const answer = await get(path`/v1/topics/${topic}/messages` + `?last=${historyCount}`, ours.signal, parseMessages, localRead);
       place = cursorBehind(answer.cursor ?? '', answer.messages);
       take(answer.messages);
     } catch (error) {

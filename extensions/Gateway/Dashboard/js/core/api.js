@@ -1,5 +1,8 @@
 // Requests to the gateway. A refusal becomes an error whose message is the gateway's sentence.
 
+/** The headers of a read that may be stale, and works without a majority: every node has applied index 0. */
+export const localRead = { 'Wiber-Read-Index': '0' };
+
 export class ApiError extends Error {
   constructor(detail, code, status) {
     super(detail);

@@ -1,7 +1,7 @@
 // Everything about one message, and what can be done with it.
 
 import { visit } from '../core/address.js';
-import { describeRefresh, get, path, query, remove } from '../core/api.js';
+import { describeRefresh, get, localRead, path, query, remove } from '../core/api.js';
 import { commandButton, copyText } from '../core/commands.js';
 import { h, setHidden, setText } from '../core/dom.js';
 import { confirm, openDialog, perform, toast } from '../core/dialog.js';
@@ -97,7 +97,7 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
     const url = path`/v1/topics/${topic}/messages` + query({ partition, offset, limit: 1 });
 
     // The link of a retried job leads to its sent-back copy, which lists omit.
-    const accept = { Accept: 'application/json;sent-back=true' };
+    const accept = { ...localRead, Accept: 'application/json;sent-back=true' };
     const answer = payloadCharsMax
       ? await get(url, signal, undefined, { ...accept, ...headsOf(payloadCharsMax) })
       : await get(url, signal, parseMessages, accept);

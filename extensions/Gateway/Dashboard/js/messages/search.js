@@ -1,7 +1,7 @@
 // Reads that go on: a node looks through a part of a long topic at a time, and is asked again until there is enough or the end is
 // reached.
 
-import { get, path, query } from '../core/api.js';
+import { get, localRead, path, query } from '../core/api.js';
 import { placesAt } from './query.js';
 import { filterParameters, startParameters } from './view.js';
 import { parseMessages } from './written.js';
@@ -24,13 +24,16 @@ export const headsOf = charsMax => ({ 'Wiber-Payload-Chars-Max': String(charsMax
  */
 export async function* readOn(view, signal, charsMax) {
   const isBackwards = view.from === 'latest';
+
+  // A screen may lag. An export reads whole payloads, and must include every acknowledged message.
+  const screenHeaders = charsMax ? { ...headsOf(charsMax), ...localRead } : {};
   let left = view.limit;
   let page = view.page || await firstPage(view, signal);
   while (true) {
     const limit = Math.min(left, readMax);
     const answer = await get(
       path`/v1/topics/${view.topic}/messages` + query({ ...startParameters({ ...view, page, limit }), ...filterParameters(view) }),
-      signal, charsMax ? undefined : parseMessages, { Accept: 'application/json;sent-back=false', ...(charsMax ? headsOf(charsMax) : {}) });
+      signal, charsMax ? undefined : parseMessages, { Accept: 'application/json;sent-back=false', ...screenHeaders });
     signal.throwIfAborted();
     const { before, cursor, complete } = answer;
     const messages = isBackwards ? answer.messages.toReversed() : answer.messages;
@@ -49,7 +52,7 @@ async function firstPage({ topic, from, offset, partition }, signal) {
     return '';
   }
 
-  const { partitions } = await get(path`/v1/topics/${topic}`, signal);
+  const { partitions } = await get(path`/v1/topics/${topic}`, signal, undefined, localRead);
   return partitions.length === 1 ? '' : placesAt(offset, partitions.length);
 }
 

@@ -1,7 +1,7 @@
 // One topic: its settings, its partitions and who reads it.
 
 import { addressOf } from '../core/address.js';
-import { get, path } from '../core/api.js';
+import { get, localRead, path } from '../core/api.js';
 import { commandButton } from '../core/commands.js';
 import { h, setHidden, setText } from '../core/dom.js';
 import { bytes, count, rate } from '../core/format.js';
@@ -38,7 +38,7 @@ export function topicDetail(app) {
   const groups = groupsOfTopic(app);
   let name = null;
   let topic = null;
-  const poll = new Poll(signal => get(path`/v1/topics/${name}`, signal), draw, error => frame.say('error', error.message));
+  const poll = new Poll(signal => get(path`/v1/topics/${name}`, signal, undefined, localRead), draw, error => frame.say('error', error.message));
 
   function draw(answer) {
     topic = answer;

@@ -1,0 +1,33 @@
+using Wiber.Tui.Terminal;
+using Wiber.UnitTests.Client.Failover;
+
+namespace Wiber.UnitTests.Tui;
+
+public sealed class PacedWriterTests
+{
+    [Theory]
+    [InlineData(50, 10_000, 10_000)]
+    [InlineData(0, 17, 40)]
+    public void A_slow_reader_gets_single_lines_and_a_fast_one_gets_batches(int readMs, int drainsMin, int drainsMax)
+    {
+        var time = new ManualClock();
+        int drains = 0;
+        using var writer = new PacedWriter(TextWriter.Null, Drain, time);
+
+        for (int i = 0; i < 10_000; i++)
+        {
+            writer.WriteLine("line");
+        }
+
+        Assert.InRange(drains, drainsMin, drainsMax);
+        Assert.Equal(readMs == 0, writer.HasUnreadLines);
+        writer.Flush();
+        Assert.False(writer.HasUnreadLines);
+
+        void Drain()
+        {
+            drains++;
+            time.Advance(TimeSpan.FromMilliseconds(readMs));
+        }
+    }
+}
