@@ -83,14 +83,6 @@ internal sealed class AttemptOutput(ScriptAttempt attempt, HandlerHost host, Han
         }
     }
 
-    /// <summary>Each job's record has the advice, but the handler's log has it once.</summary>
-    public void WriteAdvice(string advice)
-    {
-        _kept?.AddRecord(new OutputRecord(OutputKind.Advice, advice).Serialize());
-        _kept?.AddText($"WARNING: {advice}\n");
-        warnings.Advise(attempt.Message, advice);
-    }
-
     /// <returns>False if the text only repeats an information record.</returns>
     public bool WriteHost(string text, bool endsLine)
     {

@@ -29,8 +29,8 @@ public sealed class WiberHandlerLogEntry
 }
 
 /// <summary>A handler's most recent output or warnings, kept as text to bound their size. Thread-safe.</summary>
-/// <param name="forward">In an isolated process, receives each text and its prefix instead. Advice has no prefix.</param>
-internal sealed class HandlerLog(Action<string, string?>? forward = null)
+/// <param name="forward">In an isolated process, receives each text and its prefix instead.</param>
+internal sealed class HandlerLog(Action<string, string>? forward = null)
 {
     private const int EntriesMax = 100;
     private const int TextCharsMax = 1_000;
@@ -67,19 +67,6 @@ internal sealed class HandlerLog(Action<string, string?>? forward = null)
             }
 
             _entries.Enqueue(entry);
-        }
-    }
-
-    /// <summary>Adds a warning of the module, unless the log still has it.</summary>
-    public void Advise(WiberMessage? message, string advice)
-    {
-        if (forward is not null)
-        {
-            forward(advice, null);
-        }
-        else if (!Array.Exists(ToArray(), entry => entry.Text == Truncate(advice)))
-        {
-            Add(message, advice, "WARNING: ");
         }
     }
 

@@ -110,8 +110,9 @@ internal sealed class HandlerRun : IHandlerRun
         }
     }
 
-    public bool SharesWorkWith(HandlerRun other) => other != this && !other.Completion.IsCompleted
-        && (other.Topic, other.Group, other._cluster.ToString()) == (Topic, Group, _cluster.ToString());
+    /// <summary>Whether the handler is running for a topic of a cluster, or with null for any of its topics.</summary>
+    public bool Consumes(ClusterTarget cluster, string? topic) =>
+        !Completion.IsCompleted && (topic ?? Topic) == Topic && cluster.ToString() == _cluster.ToString();
 
     /// <summary>What it did so far.</summary>
     /// <param name="cancellationToken">Gives up asking for the lag.</param>

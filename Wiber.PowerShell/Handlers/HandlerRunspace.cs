@@ -1,4 +1,3 @@
-using System.Collections;
 using System.Collections.ObjectModel;
 using System.Management.Automation;
 using System.Management.Automation.Language;
@@ -29,7 +28,6 @@ internal sealed class HandlerRunspace : IDisposable
     private readonly ChildProcesses _children;
     private readonly ExitCodeVariable _exitCode;
     private readonly SkippedCommands _skipped;
-    private readonly EnvironmentWatch? _environment;
     private RunspaceBaseline? _baseline;
     private ScriptAttempt? _current;
 
@@ -37,11 +35,9 @@ internal sealed class HandlerRunspace : IDisposable
     /// <param name="readSource">Called in the open runspace, whose types a deserialized variable needs.</param>
     /// <param name="output">Receives the output.</param>
     /// <param name="warnings">Receives the warnings.</param>
-    /// <param name="environment">Null if no other attempt shares the process.</param>
-    public HandlerRunspace(
-        RunspaceTemplate template, Func<HandlerSource> readSource, HandlerLog output, HandlerLog warnings, EnvironmentWatch? environment)
+    public HandlerRunspace(RunspaceTemplate template, Func<HandlerSource> readSource, HandlerLog output, HandlerLog warnings)
     {
-        (_output, _warnings, _environment) = (output, warnings, environment);
+        (_output, _warnings) = (output, warnings);
         _host = new HandlerHost(OnHostText);
         _runspace = template.Open(_host);
         HandlerSource source = _source = readSource();
@@ -88,14 +84,8 @@ internal sealed class HandlerRunspace : IDisposable
         }
 
         int transcripts = _host.Transcripts;
-        IDictionary? environment = attempt.Message is null ? null : _environment?.Mark();
         AddCall(shell, input);
         string? reason = Invoke(shell, attempt);
-        if (environment is not null && _environment!.DescribeChange(environment) is { } change)
-        {
-            attempt.Output!.WriteAdvice(change);
-        }
-
         for (; _host.Transcripts > transcripts; _host.Transcripts--)
         {
             StopTranscript();

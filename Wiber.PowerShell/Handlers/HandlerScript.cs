@@ -29,7 +29,6 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
     private readonly List<Task> _abandoned = [];
     private readonly ConcurrentStack<ScriptRunner> _idle = new();
     private readonly SignalSentinel _signals = new();
-    private readonly EnvironmentWatch _environment = new();
     private TimeSpan? _replacementLimit;
 
     /// <summary>Starts a process for each attempt, or null if attempts share this process.</summary>
@@ -160,7 +159,7 @@ internal sealed class HandlerScript(HandlerSource source, RunspaceTemplate templ
         var opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var runner = new ScriptRunner(() =>
         {
-            var runspace = new HandlerRunspace(template, () => source, Output, Warnings, _environment);
+            var runspace = new HandlerRunspace(template, () => source, Output, Warnings);
             opened.SetResult();
             return runspace;
         });

@@ -13,7 +13,6 @@ internal sealed class HandlerSource
     /// <summary>Null in an isolated process, which receives the captured values.</summary>
     private readonly PSVariableIntrinsics? _session;
     private readonly Dictionary<string, object?> _variables = new(StringComparer.OrdinalIgnoreCase);
-    private readonly SortedSet<string> _undefined = new(StringComparer.OrdinalIgnoreCase);
     private readonly PassedBlocks _passed;
     private readonly bool _isIsolated;
 
@@ -21,7 +20,7 @@ internal sealed class HandlerSource
     public HandlerSource(ScriptBlock block, ScriptBlock? initialization, SessionState session, bool isIsolated)
     {
         (_session, _isIsolated) = (session.PSVariable, isIsolated);
-        _passed = new PassedBlocks(session.Module, CaptureForBlock);
+        _passed = new PassedBlocks(session.Module, CaptureForBlock, sharesObjects: !isIsolated);
         Block = Parse(block, text => CaptureUsing(AssignMessage(text)));
         Initialization = Parse(initialization ?? ScriptBlock.Create(""), CaptureUsing);
     }
@@ -55,14 +54,6 @@ internal sealed class HandlerSource
 
     /// <summary>The variables to define in the block's runspace.</summary>
     public IReadOnlyDictionary<string, object?> Variables => _variables;
-
-    /// <summary>The warnings about <c>$using:</c> variables.</summary>
-    public IEnumerable<string> Warnings =>
-    [
-        .. _undefined.Select(name => $"$using:{name} is null in the handler, because this session has no variable ${name}."),
-        .. _passed.BoundClasses.Select(name => $"The methods of class {name} run in this session, where concurrent calls share their "
-            + "variables. Add [NoRunspaceAffinity()] to the class, or create the object in -InitializationScript."),
-    ];
 
     /// <summary>Parses a block again, because it is bound to the session's runspace.</summary>
     public static ScriptBlock Parse(ScriptBlock block, Func<string, string> rewrite)
@@ -198,7 +189,10 @@ internal sealed class HandlerSource
 
             if (path.IsVariable && _session?.Get(path.UserPath) is null && !(mayRunElsewhere && HasOwnVariable(script, path.UserPath)))
             {
-                _undefined.Add(path.UserPath);
+                throw CommandException.InvalidArgument(
+                    $"$using:{path.UserPath} has no value, because this session has no variable ${path.UserPath}; correct the name, or "
+                    + "assign the variable first, if necessary to $null",
+                    "Define the variable.");
             }
         }
 
@@ -210,8 +204,8 @@ internal sealed class HandlerSource
         object? value = _session?.GetValue(path.UserPath);
         PassedBlocks passed = !_isIsolated || Argument.Base(value) is ScriptBlock ? _passed : new(caller: null, _ =>
             throw CommandException.InvalidArgument(
-                $"$using:{path.UserPath} contains a script block, which -Isolated cannot copy; pass the block in a variable of its own, or "
-                + "define it in -InitializationScript",
+                $"$using:{path.UserPath} contains a script block, which cannot be copied to a process; pass the block in a variable of "
+                + "its own, or define it in -InitializationScript",
                 "Use -InitializationScript."));
         return passed.Unbind(value, path.UserPath);
     }

@@ -14,12 +14,10 @@ namespace Wiber.PowerShell.Handlers;
 /// </summary>
 /// <param name="caller">The module that registers the handler, or null.</param>
 /// <param name="found">Receives the syntax tree of each block.</param>
-internal sealed class PassedBlocks(PSModuleInfo? caller, Action<Ast> found)
+/// <param name="sharesObjects">Whether the handler receives the objects themselves, and not copies without methods.</param>
+internal sealed class PassedBlocks(PSModuleInfo? caller, Action<Ast> found, bool sharesObjects = false)
 {
     private readonly Dictionary<object, object> _visited = new(ReferenceEqualityComparer.Instance);
-
-    /// <summary>The PowerShell classes that were found whose methods stay bound to the session.</summary>
-    public SortedSet<string> BoundClasses { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Returns the value, or its replacement if it is itself a script block or function.</summary>
     /// <exception cref="CommandException">A block cannot be replaced.</exception>
@@ -137,10 +135,14 @@ internal sealed class PassedBlocks(PSModuleInfo? caller, Action<Ast> found)
             Replace(property.GetValue(instance), name, copy => property.SetValue(instance, copy));
         }
 
-        if (type.GetMethods().Any(each => each is { IsSpecialName: false, IsStatic: false, DeclaringType.Assembly.IsDynamic: true })
+        if (sharesObjects
+            && type.GetMethods().Any(each => each is { IsSpecialName: false, IsStatic: false, DeclaringType.Assembly.IsDynamic: true })
             && !type.CustomAttributes.Any(each => each.AttributeType.Name == "NoRunspaceAffinityAttribute"))
         {
-            BoundClasses.Add(type.Name);
+            throw CommandException.InvalidArgument(
+                $"the methods of class {type.Name} in $using:{name} would run in this session, where concurrent calls share their "
+                + "variables; add [NoRunspaceAffinity()] to the class, or create the object in -InitializationScript",
+                "Use -InitializationScript.");
         }
     }
 

@@ -10,7 +10,6 @@ using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Groups;
 using Wiber.PowerShell.Handlers.Binding;
 using Wiber.PowerShell.Handlers.Isolation;
-using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
 using Wiber.PowerShell.Pipeline;
 
@@ -69,7 +68,7 @@ namespace Wiber.PowerShell.Handlers;
 /// <example>
 /// <code>New-WiberQueue imports
 /// Set-Content Add-Order.ps1 'param([decimal] $Amount, $Database) $env:PGDATABASE = $Database; "imported $Amount"'
-/// Register-WiberHandler imports -FilePath ./Add-Order.ps1 -Isolated -Culture de-DE</code>
+/// Register-WiberHandler imports -FilePath ./Add-Order.ps1 -Culture de-DE</code>
 /// Runs an existing script in a new process for each job, as Task Scheduler does. The cell 1.234 is the number 1234.
 /// </example>
 /// <example>
@@ -101,9 +100,9 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public ScriptBlock ScriptBlock { get; set; } = null!;
 
     /// <summary>
-    /// Specifies a script to run for each message, with PowerShell's default preferences. Its parameters receive the payload's
-    /// properties of the same names; any other payload is its first argument, but an argument line fails the job. WhatIf reaches the
-    /// script, or fails the job if the script does not support it. It fails as in pwsh -File, and if it writes an error.
+    /// Specifies a script to run in a new process for each message, with PowerShell's default preferences. Its parameters receive the
+    /// payload's properties of the same names; any other payload is its first argument. A hashtable key that the script does not take,
+    /// or text with an option such as -DryRun, fails the job before the script runs. It fails as in pwsh -File, and if it writes an error.
     /// </summary>
     [Parameter(Mandatory = true, ParameterSetName = QueueFile)]
     [Parameter(Mandatory = true, ParameterSetName = GroupFile)]
@@ -112,8 +111,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public string? FilePath { get; set; }
 
     /// <summary>
-    /// Specifies the culture, such as de-DE, of the text that the number and date parameters of -FilePath receive. By default, both the
-    /// invariant and the current culture are accepted, and text that has two readings causes a warning.
+    /// Specifies the culture, such as de-DE, of the text that the number and date parameters of -FilePath receive. Only that culture
+    /// and ISO 8601 then apply. By default, the current and the invariant culture apply, and text that has two readings fails its job.
     /// </summary>
     [Parameter(ParameterSetName = QueueFile)]
     [Parameter(ParameterSetName = GroupFile)]
@@ -123,15 +122,23 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public string? Culture { get; set; }
 
     /// <summary>
-    /// Runs each attempt in a new PowerShell process, with its own environment variables and modules. A crash fails only that attempt,
-    /// and a time limit also ends a .NET call. Each attempt costs as much as Start-Job, runs the -InitializationScript, and receives
-    /// copies of the $using: variables.
+    /// Runs each attempt of a script block in a new PowerShell process, which is the default for -FilePath. It has its own environment
+    /// variables and modules. A crash fails only that attempt, and a time limit also ends a .NET call. Each attempt costs as much as
+    /// Start-Job, runs the -InitializationScript, and receives copies of the $using: variables.
     /// </summary>
     [Parameter(ParameterSetName = nameof(Queue))]
     [Parameter(ParameterSetName = nameof(Group))]
     [Parameter(ParameterSetName = QueueFile)]
     [Parameter(ParameterSetName = GroupFile)]
     public SwitchParameter Isolated { get; set; }
+
+    /// <summary>
+    /// Runs the script of -FilePath in the worker's process, which is much faster for short jobs. The jobs then share environment
+    /// variables and loaded modules, as those of a script block do.
+    /// </summary>
+    [Parameter(ParameterSetName = QueueFile)]
+    [Parameter(ParameterSetName = GroupFile)]
+    public SwitchParameter InProcess { get; set; }
 
     /// <summary>
     /// Specifies the script block to run for each alert about a problem of the cluster. The alert is available as $_.
@@ -179,8 +186,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public int? Attempts { get; set; }
 
     /// <summary>
-    /// Specifies the member name. A handler that rejoins a group with the same name keeps its partitions. Default: a generated
-    /// name.
+    /// Specifies the member name. A handler that rejoins a group with the same name keeps its partitions. A session's second handler
+    /// for the same work needs a name. Default: a generated name.
     /// </summary>
     [Parameter(ParameterSetName = nameof(Queue))]
     [Parameter(ParameterSetName = nameof(Group))]
@@ -285,12 +292,12 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public SwitchParameter KeepOutput { get; set; }
 
     /// <summary>
-    /// Specifies a script block that runs once in each runspace, to import modules, define functions and variables, or log in. If it
-    /// fails, the handler is not registered.
+    /// Specifies a script block that runs once in each runspace or process, to import modules, define functions and variables, or log in.
+    /// If it fails, the handler is not registered.
     /// </summary>
     [Parameter]
     [ValidateNotNull]
-    [Alias("I")] // -Isolated would make this abbreviation ambiguous.
+    [Alias("I", "In")] // -Isolated and -InProcess would make these abbreviations ambiguous.
     public ScriptBlock? InitializationScript { get; set; }
 
     /// <summary>
@@ -317,12 +324,18 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     {
         get => null;
         set => UnknownArguments.Reject(
-            this, value, Culture is not null && FilePath is null ? "-Culture requires -FilePath instead of a script block." : null);
+            this,
+            value,
+            FilePath is null && (Culture is not null || InProcess)
+                ? $"-{(InProcess ? nameof(InProcess) : nameof(Culture))} requires -FilePath instead of a script block."
+                : null);
     }
 
     private bool IsQueue => Group.Length == 0;
 
     private bool IsDeclared => Problem is null && IsQueue && Queue is null;
+
+    private bool IsIsolated => Isolated || (FilePath is not null && !InProcess && !IsSpecified(nameof(Isolated)));
 
     private string GroupName => IsQueue ? Queue ?? Topic : Group;
 
@@ -348,6 +361,11 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
     private bool ShouldRegister(ClusterConnection connection)
     {
+        if (Isolated && InProcess)
+        {
+            throw CommandException.InvalidArgument("-Isolated and -InProcess contradict each other", "Specify only one of them.");
+        }
+
         if (Queue is not null)
         {
             ConsumerRules.RequireQueueStart((FetchStart)From);
@@ -383,17 +401,12 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         }
 
         var source = new HandlerSource(
-            Problem ?? ScriptBlock ?? ScriptBlock.Create(""), InitializationScript, SessionState, Isolated) { File = file };
-        foreach (string warning in source.Warnings)
-        {
-            WriteWarning(warning);
-        }
-
+            Problem ?? ScriptBlock ?? ScriptBlock.Create(""), InitializationScript, SessionState, IsIsolated) { File = file };
         TimeSpan? initializationLimit = InitializationScript is not null && TimeLimit is TimeSpan { Ticks: > 0 } limit ? limit : null;
         var template = new RunspaceTemplate(this);
         return new HandlerScript(source, template, allowsWhatIf, initializationLimit)
         {
-            Launcher = Isolated ? new IsolatedLauncher(source, template, AsJson) : null,
+            Launcher = IsIsolated ? new IsolatedLauncher(source, template, AsJson) : null,
         };
     }
 
@@ -439,7 +452,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         GroupConsumerOptions options = CreateOptions(failures, idle);
         try
         {
-            for (int slot = 0; slot < (Isolated ? 1 : Parallel); slot++)
+            for (int slot = 0; slot < (IsIsolated ? 1 : Parallel); slot++)
             {
                 Await(script.AddRunspaceAsync);
             }
@@ -482,19 +495,22 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
             return;
         }
 
+        // With -Member, the user has named a second worker on purpose.
+        if (Member is null
+            && HandlerList.FindMembers(GroupName).FirstOrDefault(each => each.Consumes(Target, IsDeclared ? null : Topic)) is { } earlier)
+        {
+            throw CommandException.InvalidArgument(
+                $"handler {earlier.Id} of this session still runs its own code for {Consumers}; to replace it, first run "
+                + $"Unregister-WiberHandler -Id {earlier.Id}; to run both, name the new one with -Member",
+                "Unregister the earlier handler.");
+        }
+
         HandlerScript script = CreateScript();
 
         // A service waits for the handlers itself, after its script has ended.
         _foreground ??= Wait && !ServiceLink.IsOpen ? new ForegroundWorker() : null;
         HandlerRun run = Start(script, connection.Reopen(WorkerSession.Warn));
         Announce(run.JoinWarning);
-
-        // With -Member, the user has named a second worker on purpose.
-        if (Member is null && HandlerList.FindMembers(run.Group).FirstOrDefault(run.SharesWorkWith) is { } earlier)
-        {
-            Announce($"Handler {earlier.Id} of this session still runs its own code for {Consumers}, and shares the work with the new one. "
-                + $"To replace it, run Unregister-WiberHandler -Id {earlier.Id}.");
-        }
 
         // The handler keeps running even if this output stops the pipeline.
         run.Idle.WriteOnce(this);

@@ -3,9 +3,11 @@ using System.Management.Automation;
 using System.Management.Automation.Host;
 using System.Management.Automation.Runspaces;
 using System.Security;
+using System.Text;
 using Wiber.Client.Processes;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Handlers.Isolation;
+using Wiber.PowerShell.Parameters;
 using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Handlers;
@@ -16,6 +18,7 @@ internal sealed class RunspaceTemplate
     private readonly Drive[] _drives;
     private readonly bool _isConstrained;
     private readonly (CultureInfo Formats, CultureInfo Messages) _cultures;
+    private readonly Encoding _outputEncoding;
     private readonly bool _isVerbose;
     private readonly SecureString? _token;
 
@@ -32,6 +35,7 @@ internal sealed class RunspaceTemplate
         ];
         _isConstrained = cmdlet.SessionState.LanguageMode != PSLanguageMode.FullLanguage;
         _cultures = (CultureInfo.CurrentCulture, CultureInfo.CurrentUICulture);
+        _outputEncoding = Argument.Base(cmdlet.GetVariableValue("OutputEncoding")) as Encoding ?? Encoding.Default;
         _isVerbose = ScriptSwitches.ReadOwn(cmdlet, "Verbose") is true;
         _cluster = cmdlet.Target with { Token = cmdlet.Token ?? cmdlet.Target.Token };
         _token = cmdlet.Token;
@@ -43,7 +47,8 @@ internal sealed class RunspaceTemplate
         Folder = reader.ReadString();
         _drives = reader.ReadList(() => new Drive(reader.ReadString(), reader.ReadString(), reader.ReadString()));
         _isConstrained = reader.ReadBoolean();
-        _cultures = (new CultureInfo(reader.ReadString()), new CultureInfo(reader.ReadString()));
+        _cultures = (reader.ReadCulture(), reader.ReadCulture());
+        _outputEncoding = reader.ReadEncoding();
         _isVerbose = reader.ReadBoolean();
         _cluster = TargetFrame.Read(reader);
         _token = reader.ReadBoolean() ? _cluster.Token : null;
@@ -80,6 +85,7 @@ internal sealed class RunspaceTemplate
         session.Path.SetLocation(WildcardPattern.Escape(Folder));
         StopOnErrors(session.PSVariable);
         session.SetVariable("VerbosePreference", _isVerbose ? ActionPreference.Continue : ActionPreference.SilentlyContinue);
+        session.SetVariable("OutputEncoding", _outputEncoding);
         if (_token is not null)
         {
             session.SetVariable("PSDefaultParameterValues", new DefaultParameterDictionary { [ClusterCommand.TokenDefault] = _token });
@@ -98,8 +104,9 @@ internal sealed class RunspaceTemplate
         writer.Write(Folder);
         writer.WriteList(_drives, drive => Array.ForEach([drive.Name, drive.Root, drive.Description], writer.Write));
         writer.Write(_isConstrained);
-        writer.Write(_cultures.Formats.Name);
-        writer.Write(_cultures.Messages.Name);
+        writer.WriteCulture(_cultures.Formats);
+        writer.WriteCulture(_cultures.Messages);
+        writer.WriteEncoding(_outputEncoding);
         writer.Write(_isVerbose);
         TargetFrame.Write(writer, _cluster);
         writer.Write(_token is not null);

@@ -40,9 +40,7 @@ internal static class ObjectReader
         {
             // A sender's own converter may have written the day first, and the parser would take it for the month.
             nameof(DateTime) or nameof(DateTimeOffset) or nameof(DateOnly) when CanSwapDayAndMonth(text) => text,
-
-            // PowerShell compares dates without their time zones, so a date arrives in local time, as Get-Date returns it.
-            nameof(DateTime) when DateTime.TryParse(text, culture, out DateTime time) => SentText.Attach(time, text),
+            nameof(DateTime) when ReadDate(text, culture) is { } time => SentText.Attach(time, text),
             nameof(DateTimeOffset) when DateTimeOffset.TryParse(text, culture, out DateTimeOffset time) =>
                 SentText.Attach(time, text),
             nameof(DateOnly) when DateOnly.TryParse(text, culture, out DateOnly date) => SentText.Attach(date, text),
@@ -54,6 +52,25 @@ internal static class ObjectReader
             nameof(Double) when double.TryParse(text, culture, out double number) => number,
             _ => text,
         };
+    }
+
+    /// <summary>
+    /// Returns null for invalid text. PowerShell compares dates without their time zones, so a time arrives in local time, as Get-Date
+    /// returns it. Midnight is a date without a time, which must keep its day.
+    /// </summary>
+    public static DateTime? ReadDate(string text, CultureInfo culture)
+    {
+        if (!DateTime.TryParse(text, culture, DateTimeStyles.RoundtripKind, out DateTime time))
+        {
+            return null;
+        }
+
+        if (DateTimeOffset.TryParse(text, culture, out DateTimeOffset sent) && sent.TimeOfDay == TimeSpan.Zero)
+        {
+            return DateTime.SpecifyKind(sent.DateTime, time.Kind);
+        }
+
+        return time.Kind == DateTimeKind.Utc ? time.ToLocalTime() : time;
     }
 
     public static bool IsPropertyName(string name) =>

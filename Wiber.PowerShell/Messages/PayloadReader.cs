@@ -44,9 +44,8 @@ internal static class PayloadReader
     {
         try
         {
-            return message.FindHeader(PayloadTypes.Header) is { } types
-                ? JsonSerializer.Deserialize<JsonElement>(types)
-                : default;
+            using JsonDocument? types = message.FindHeader(PayloadTypes.Header) is { } text ? JsonDocument.Parse(text) : null;
+            return types?.RootElement.Clone() ?? default;
         }
         catch (JsonException)
         {

@@ -18,7 +18,7 @@ BeforeAll {
     function Register-Script {
         param([string] $Path, [string] $WorkerCulture, [hashtable] $Options = @{})
         $previous, [cultureinfo]::CurrentCulture = [cultureinfo]::CurrentCulture, $WorkerCulture
-        try { $null = Register-WiberHandler $queue -FilePath $Path @Options } finally { [cultureinfo]::CurrentCulture = $previous }
+        try { $null = Register-WiberHandler $queue -FilePath $Path -InProcess @Options } finally { [cultureinfo]::CurrentCulture = $previous }
     }
 
     # Starts a job for each input, and returns its output or its error.

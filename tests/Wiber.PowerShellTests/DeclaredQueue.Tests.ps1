@@ -180,7 +180,7 @@ Describe 'A declared queue' {
         (Get-WiberSchedule daily).Paused | Should -BeTrue
     }
 
-    It 'runs a script file: <Script>' -ForEach @(
+    It 'runs a script file: <Script>' -Tag InProcess -ForEach @(
         @{ Script = 'if ($IsWindows) { cmd /c exit 1 } else { sh -c "echo note >&2; exit 1" }'; Failure = '^$' }
         @{ Script = './failing.ps1; . ./failing.ps1'; Failure = '^$' }
         @{ Script = 'Get-Item missing -ErrorAction SilentlyContinue; try { throw } catch { }; exit 0'; Failure = '^$' }
@@ -195,31 +195,31 @@ Describe 'A declared queue' {
         @{ Script = 'if ('; Failure = 'Missing' }
     ) {
         Set-Content job.ps1 $Script
-        $null = Register-WiberHandler $queue -FilePath job.ps1
+        $null = Register-WiberHandler $queue -FilePath job.ps1 -InProcess
         $job = Start-WiberJob $queue ([pscustomobject] @{ Other = 1 }) | Wait-WiberJob -Timeout 60
         "$($job.LastError)" | Should -Match $Failure
         $job.State | Should -Be ($Failure -eq '^$' ? 'Done' : 'Dead')
     }
 
-    It 'passes the payload to the declared parameters of a script file' {
+    It 'passes the payload to the declared parameters of a script file' -Tag InProcess {
         Set-Content -LiteralPath 'job [1].ps1' {
             [CmdletBinding(SupportsShouldProcess)] param([Alias('Client')] [string] $Name, [int] $Days = 7, [switch] $Force, [hashtable] $More)
             "$Name|$Days|$Force|$($More.a)|$WhatIfPreference|$ErrorActionPreference"
         }.ToString()
-        $null = Register-WiberHandler $queue -FilePath 'job [1].ps1'
+        $null = Register-WiberHandler $queue -FilePath 'job [1].ps1' -InProcess
         [pscustomobject] @{ client = '$(exit 1)'; Force = 'False'; WhatIf = $true; ErrorAction = 'Ignore' },
             @{ Days = '2'; Force = $true; More = @{ a = 1 } }, '$true' | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 |
             Should -Be '$(exit 1)|7|False||True|Continue', '|2|True|1|False|Continue', '$true|7|False||False|Continue'
         { Register-WiberHandler $queue -FilePath missing.ps1 -ErrorAction Stop } | Should -Throw '*not an existing*'
     }
 
-    It 'warns of old messages and of a second registration, without stopping a script' {
+    It 'warns of old messages, and rejects a second registration without -Member' {
         Send-WiberMessage mails -Body old
         $null = Register-WiberHandler mails { } -Queue mailer -WarningVariable created 3>$null
-        $null = Register-WiberHandler mails { } -Queue mailer -ThrottleLimit 2 -WarningVariable again 3>$null
         "$created" | Should -Match 'mailer'
-        "$again" | Should -Match 'Unregister-WiberHandler -Id'
-        (Register-WiberHandler mails { } -Queue mailer -F Latest -WarningAction Stop 6>$null).State | Should -Be Running
+        { Register-WiberHandler mails { } -Queue mailer -ThrottleLimit 2 -ErrorAction Stop } | Should -Throw '*Unregister-WiberHandler -Id*-Member*'
+        (Get-WiberQueue mailer).MemberCount | Should -Be 1
+        (Register-WiberHandler mails { } -Queue mailer -Member second -F Latest -WarningAction Stop 6>$null).State | Should -Be Running
     }
 
     It 'is not selected if -Group has a default value' {

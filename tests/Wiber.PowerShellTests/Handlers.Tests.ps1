@@ -189,14 +189,11 @@ Describe 'A handler' {
         }
     }
 
-    It 'warns of a $using: variable that the session does not have' {
+    It 'rejects a $using: variable that the session does not have' {
         $empty = $null
         New-WiberTopic typos | Out-Null
-        Register-WiberHandler typos { $using:empty, $using:misspelled, $using:env:WIBER_UNSET } -Group typos -WarningVariable warnings 3>$null |
-            Unregister-WiberHandler
-
-        $warnings | Should -HaveCount 1
-        $warnings | Should -BeLike '$using:misspelled is null*'
+        Register-WiberHandler typos { $using:empty, $using:env:WIBER_UNSET } -Group typos -ErrorAction Stop | Unregister-WiberHandler
+        { Register-WiberHandler typos { $using:misspelled } -Group typos -ErrorAction Stop } | Should -Throw '$using:misspelled has no value*'
     }
 
     It 'closes its runspace when it is unregistered between two messages' -Tag InProcess {

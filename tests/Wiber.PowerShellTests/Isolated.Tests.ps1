@@ -1,4 +1,4 @@
-# What only -Isolated does. Invoke-Scenario.ps1 repeats the scenarios that both kinds of handlers share.
+# What only a handler with its own processes does: a script file, or a block with -Isolated. Invoke-Scenario.ps1 repeats the scenarios that both kinds of handlers share.
 
 BeforeAll {
     Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
@@ -32,7 +32,7 @@ Describe 'An isolated handler' {
         Set-Content Tax.psm1 '$rate = 19; function Get-Rate { $rate }'
         Set-Content job.ps1 'param($Name) "$env:WIBER_CASE $(Get-Rate) $([IO.File]::Exists("job.ps1"))"; $env:WIBER_CASE = $Name; $PID'
         $env:WIBER_CASE = 'registered'
-        $null = Register-WiberHandler $queue -FilePath job.ps1 -Isolated -InitializationScript { Import-Module ./Tax.psm1 }
+        $null = Register-WiberHandler $queue -FilePath job.ps1 -InitializationScript { Import-Module ./Tax.psm1 }
         $env:WIBER_CASE = $null
         Set-Content Tax.psm1 'function Get-Rate { 21 }'
         $output = 'a', 'b' | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 120 -WarningVariable warned
@@ -53,6 +53,7 @@ Describe 'An isolated handler' {
         }
         Start-WiberJob $queue x | Receive-WiberJob -Wait -Timeout 120 | Should -Be 5, 'secret', 'worked!'
 
+        Unregister-WiberHandler $queue
         $table = @{ Work = $work }
         { Register-WiberHandler $queue -Isolated { $using:table } -ErrorAction Stop } | Should -Throw '$using:table contains a script block*'
     }
@@ -75,7 +76,7 @@ Describe 'An isolated handler' {
 
     It 'fails only the job whose process ends early, and keeps its output' {
         Set-Content job.ps1 'param($Code) [pscustomobject] @{ Code = $Code }; [Console]::WriteLine("console"); Invoke-Expression $Code'
-        $null = Register-WiberHandler $queue -FilePath job.ps1 -Isolated -Parallel 2
+        $null = Register-WiberHandler $queue -FilePath job.ps1 -Parallel 2
         $jobs = '[Diagnostics.Process]::GetCurrentProcess().Kill()', '[Environment]::Exit(3)', 'Write-Error bad; [Environment]::Exit(0)',
             '[Environment]::Exit(0)' | Start-WiberJob $queue | Wait-WiberJob -Timeout 120
 
@@ -192,15 +193,43 @@ Describe 'An isolated handler' {
         }
     }
 
-    It 'is suggested once to a handler that changes the environment' {
-        $null = Register-WiberHandler $queue { if ($_.Payload -ne 'reads') { $env:WIBER_CASE = $_.Payload } }
-        $null = Start-WiberJob $queue reads | Receive-WiberJob -Wait -Timeout 60 -WarningVariable before
-        $null = 'secret', 'other' | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 -WarningVariable after 3>$null
-        $env:WIBER_CASE = $null
+    It 'is not used for a script block, or for a script file with -InProcess' {
+        Set-Content job.ps1 '$PID'
+        foreach ($code in @{ ScriptBlock = { $PID } }, @{ FilePath = 'job.ps1'; InProcess = $true }, @{ FilePath = 'job.ps1'; Isolated = $false }) {
+            $null = Register-WiberHandler $queue @code
+            Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 | Should -Be $PID
+            Unregister-WiberHandler $queue
+        }
+        { Register-WiberHandler $queue -FilePath job.ps1 -InProcess -Isolated -ErrorAction Stop } | Should -Throw '*contradict*'
+        { Register-WiberHandler $queue -InProcess { } -ErrorAction Stop } | Should -Throw '*-InProcess requires -FilePath*'
+    }
 
-        $before | Should -BeNullOrEmpty
-        "$after" | Should -BeLike 'The environment variable WIBER_CASE changed*-Isolated*'
-        (Get-WiberHandler).Warnings.Text | Should -Be "$after"
+    It 'receives the whole message' {
+        Set-Content job.ps1 '$WiberMessage.Stored'
+        $null = Register-WiberHandler $queue -FilePath job.ps1
+        Send-WiberMessage $queue ([pscustomobject] @{ a = 1 }) -Id own -Key k -Sender ana -Recipient ben -Headers @{ unit = 'kg' }
+        Send-WiberMessage $queue -Body ([byte[]] (0, 255))
+        $null = Wait-WiberJob $queue -All -Timeout 120
+        Get-WiberJob $queue -State Done | Sort-Object Offset | Receive-WiberJob | Should -BeExactly (Get-WiberMessage $queue).Stored
+    }
+
+    It 'has the encodings and the customized culture of its registration, even with a long TMPDIR' -Skip:$IsWindows {
+        Set-Content job.ps1 {
+            param([decimal] $Amount)
+            $Amount.ToString(), ([datetime] '2026-03-04').ToString('d'), (Get-Culture).TextInfo.ListSeparator, (Get-Culture).Name
+            sh -c 'printf "\344"'
+            [string] [char] 0xe4 | sh -c 'od -An -tx1 | tr -d " "'
+            [Console]::WriteLine([char] 0xf6)
+        }.ToString()
+        $temp = New-Item "$TestDrive/$('t' * 100)" -ItemType Directory
+        $job = Start-WiberJob $queue '1.234'
+        Invoke-PowerShell "$connect `$env:TMPDIR = '$temp'; `$culture = [cultureinfo]::new('de-DE')
+            `$culture.NumberFormat.NumberDecimalSeparator = '.'; `$culture.DateTimeFormat.ShortDatePattern = 'yyyy-MM-dd'
+            `$culture.TextInfo.ListSeparator = '|'; [cultureinfo]::CurrentCulture = `$culture
+            [Console]::OutputEncoding = [Text.Encoding]::GetEncoding(1252); `$OutputEncoding = [Text.Encoding]::GetEncoding(850)
+            `$null = Register-WiberHandler $queue -FilePath job.ps1; `$null = Wait-WiberJob $queue -All -Timeout 120; Unregister-WiberHandler $queue"
+        $job | Receive-WiberJob -InformationVariable console 6>$null | Should -Be '1.234', '2026-03-04', '|', 'de-DE', 'ä', '840a'
+        -join $console | Should -BeExactly 'ö'
     }
 
     It 'is not needed for a worker to exit during a stuck .NET call in <Place>' -ForEach @(

@@ -55,7 +55,7 @@ Describe 'Register-WiberHandler' {
         $arrived = [System.Threading.CountdownEvent]::new(3)
         $job = { $null = ($using:arrived).Signal(); if (-not ($using:arrived).Wait(30000)) { throw 'alone' } }
         Register-WiberHandler shared $job -Queue shared -Parallel 2 | Out-Null
-        Register-WiberHandler shared $job -Queue shared | Out-Null
+        Register-WiberHandler shared $job -Queue shared -Member second | Out-Null
         1..3 | Send-WiberMessage shared
         Wait-Until { (Get-WiberHandler shared).Handled -join ',' -eq '2,1' } -For 'three jobs at once'
     }
@@ -63,7 +63,7 @@ Describe 'Register-WiberHandler' {
     It 'warns that a handler without a partition is idle, and mentions -Queue' {
         Send-WiberMessage crowded 1
         Register-WiberHandler crowded { } -Group crowded -WarningVariable first | Out-Null
-        Register-WiberHandler crowded { } -Group crowded -WarningVariable second -WarningAction SilentlyContinue | Out-Null
+        Register-WiberHandler crowded { } -Group crowded -Member second -WarningVariable second -WarningAction SilentlyContinue | Out-Null
         $first | Should -BeNullOrEmpty
         @($second -match 'use -Queue') | Should -HaveCount 1
     }

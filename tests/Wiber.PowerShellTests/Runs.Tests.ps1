@@ -25,10 +25,10 @@ Describe 'A run' {
         Stop-ScenarioCluster $cluster
     }
 
-    It 'begins in a script file, whose output only counts the children' -Tag Isolated {
+    It 'begins in a script file, whose output only counts the children' {
         Set-Content split.ps1 "1..500 | Start-WiberJob $rows -Parent `$WiberMessage"
         $null = Register-WiberHandler $split -FilePath ./split.ps1
-        $null = Register-WiberHandler $rows -Parallel 4 -Isolated:$false { }
+        $null = Register-WiberHandler $rows -Parallel 4 { }
         $job = Start-WiberJob $split
 
         "$($job | Wait-WiberJob -WholeRun)" | Should -Be '501 done'

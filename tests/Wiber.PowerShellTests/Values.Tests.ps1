@@ -137,15 +137,24 @@ Describe 'A job' {
             Receive-WiberJob -Wait -Timeout 60 | Should -Be (@($true) * 8)
     }
 
+    It 'keeps the day of a date from any time zone, and the instant of a time' -Tag InProcess {
+        $dates = '2026-03-04T00:00:00+14:00', '2026-03-04T00:00:00-12:00', '2026-03-04T00:00:00Z', '2026-03-04T00:30:00+14:00'
+        $expected = @('2026-03-04T00:00:00') * 3 + ([datetimeoffset] $dates[3]).LocalDateTime.ToString('s')
+        Set-Content job.ps1 'param($Typed, [datetime[]] $Cells) ($Typed + $Cells).ForEach{ $_.ToString("s") }'
+        $null = Register-WiberHandler $queue -FilePath job.ps1 -InProcess
+        Send-WiberMessage $queue @{ Typed = $dates; Cells = $dates } -Headers @{ 'wiber-types' = '{"Typed":["DateTime"]}' } -PassThru |
+            Receive-WiberJob $queue -Wait -Timeout 60 | Should -Be ($expected * 2)
+    }
+
     It 'keeps the escapes of an address' {
         $null = Register-WiberHandler $queue { "$($_.Payload.a) $($_.Payload.a.Host)" }
         Send-WiberMessage $queue @{ a = 'https://example.com/a%20b' } -Headers @{ 'wiber-types' = '{"a":"Uri"}' } -PassThru |
             Receive-WiberJob $queue -Wait -Timeout 60 | Should -Be 'https://example.com/a%20b example.com'
     }
 
-    It 'binds its dates to the parameters of a script by their text' {
+    It 'binds its dates to the parameters of a script by their text' -Tag InProcess {
         Set-Content job.ps1 'param([string[]] $Days, [timespan] $At) "$Days $At"'
-        $null = Register-WiberHandler $queue -FilePath job.ps1
+        $null = Register-WiberHandler $queue -FilePath job.ps1 -InProcess
         Start-WiberJob $queue @{ Days = @([datetime] '2020-01-02'); At = [timeonly] '03:04' } | Receive-WiberJob -Wait -Timeout 60 |
             Should -Be '2020-01-02T00:00:00 03:04:00'
     }
@@ -182,20 +191,20 @@ Describe 'A job' {
             Receive-WiberJob -Wait -Timeout 60 | Should -Be 1000
     }
 
-    It 'fails before its script runs if the parameters cannot receive <_>' -ForEach '{"t":7,"T":900}', '{"t":7,"t":900}' {
+    It 'fails before its script runs if the parameters cannot receive <_>' -Tag InProcess -ForEach '{"t":7,"T":900}', '{"t":7,"t":900}' {
         Set-Content job.ps1 'param($T) $T'
-        $null = Register-WiberHandler $queue -FilePath job.ps1
+        $null = Register-WiberHandler $queue -FilePath job.ps1 -InProcess
         (Send-WiberMessage $queue $_ -ContentType application/json -PassThru | Wait-WiberJob $queue -Timeout 60).LastError |
             Should -Match 'did not run'
     }
 
-    It 'is a dry run of a script that supports WhatIf, and does not run another script' -ForEach @(
+    It 'is a dry run of a script that supports WhatIf, and does not run another script' -Tag InProcess -ForEach @(
         @{ Binding = 'SupportsShouldProcess'; State = 'Done' }
         @{ Binding = ''; State = 'Dead' }
     ) {
         $file = New-Item "$queue.log"
         Set-Content clean.ps1 "[CmdletBinding($Binding)] param([string] `$Path) Remove-Item `$Path"
-        $null = Register-WiberHandler $queue -FilePath clean.ps1
+        $null = Register-WiberHandler $queue -FilePath clean.ps1 -InProcess
         $jobs = @{ Path = "$file"; WhatIf = $true }, [pscustomobject] @{ Path = "$file"; 'What if' = 'TRUE' } | Start-WiberJob $queue
         ($jobs | Wait-WiberJob -Timeout 60).State | Should -Be $State, $State
         (Start-WiberJob $queue @{ Path = "$file"; WhatIf = 'No' } | Wait-WiberJob -Timeout 60).LastError | Should -Match 'true or false'
@@ -207,9 +216,9 @@ Describe 'A job' {
         $file | Should -Not -Exist
     }
 
-    It 'keeps the defaults of a script for empty cells' {
+    It 'keeps the defaults of a script for empty cells' -Tag InProcess {
         Set-Content job.ps1 'param([int] $Days = 30, [bool] $Keep = $true, $Size = 5, [string] $Note = "x") "$Days|$Keep|$Size|$Note"'
-        $null = Register-WiberHandler $queue -FilePath job.ps1
+        $null = Register-WiberHandler $queue -FilePath job.ps1 -InProcess
         'Name,Days,Keep,Size,Note', 'a,,,,', 'b,0,false,0,y' | ConvertFrom-Csv | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 |
             Should -Be '30|True|5|', '0|False|0|y'
     }

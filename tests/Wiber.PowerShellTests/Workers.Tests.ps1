@@ -106,12 +106,12 @@ Describe 'A worker' {
         { Register-WiberHandler @from { $using:holder } -ErrorAction Stop } | Should -Throw '$using:holder has a script block*'
     }
 
-    It 'rejects a closure, and warns of the methods of a class' -Tag InProcess {
+    It 'rejects a closure, and the methods of a class' -Tag InProcess {
         $closure = @{ Work = { 1 }.GetNewClosure() }
         { Register-WiberHandler @from { $using:closure } -ErrorAction Stop } | Should -Throw '$using:closure has a script block*'
         class Account { [void] Save() { } }
         $account = [Account]::new()
-        { Register-WiberHandler @from { $using:account } -WarningAction Stop 3>$null } | Should -Throw '*methods of class Account*'
+        { Register-WiberHandler @from { $using:account } -ErrorAction Stop } | Should -Throw '*methods of class Account*'
     }
 
     It 'ends without committing after <_>' -ForEach @(

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Numerics;
 using System.Text.RegularExpressions;
+using Wiber.PowerShell.Messages;
 
 namespace Wiber.PowerShell.Handlers.Binding;
 
@@ -85,7 +86,7 @@ internal static class CellFormats
         object? value = zoned;
         if (type == typeof(DateTime))
         {
-            value = DateTime.Parse(text, culture);
+            value = ObjectReader.ReadDate(text, culture);
         }
         else if (type == typeof(DateOnly))
         {

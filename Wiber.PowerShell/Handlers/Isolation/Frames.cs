@@ -11,7 +11,7 @@ internal enum ReportKind : byte
     /// <summary>A line of the handler's output, and its prefix.</summary>
     Output,
 
-    /// <summary>A line of the handler's warnings, and its prefix. Without a prefix, it is the module's advice.</summary>
+    /// <summary>A line of the handler's warnings, and its prefix.</summary>
     Warning,
     Print,
     Progress,

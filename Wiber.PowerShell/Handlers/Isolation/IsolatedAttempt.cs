@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.IO.Pipes;
 using System.Management.Automation;
+using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Processes;
 using Wiber.PowerShell.Errors;
@@ -20,6 +21,9 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
 
     private const int ConsoleChunkChars = 4096;
 
+    /// <summary>The path of a socket has at most 103 bytes on macOS, and 107 on Linux.</summary>
+    private const int SocketFolderBytesMax = 80;
+
     public static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>How long a process may take to close its runspace after the script has ended.</summary>
@@ -29,7 +33,7 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
 
     private static readonly Failure NotStarted = new(
-        "ProcessNotStarted", ErrorCategory.ResourceUnavailable, "Run the handler in pwsh, or omit -Isolated.", EndsPipeline: true);
+        "ProcessNotStarted", ErrorCategory.ResourceUnavailable, "Use pwsh, add -InProcess, or omit -Isolated.", EndsPipeline: true);
 
     private readonly object _gate = new();
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -48,7 +52,8 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         // The script may inherit another TMPDIR, so the name of a socket is absolute.
-        string name = (OperatingSystem.IsWindows() ? "" : Path.GetTempPath()) + $"wiber-{Path.GetRandomFileName()}";
+        string folder = Encoding.UTF8.GetByteCount(Path.GetTempPath()) <= SocketFolderBytesMax ? Path.GetTempPath() : "/tmp/";
+        string name = (OperatingSystem.IsWindows() ? "" : folder) + $"wiber-{Path.GetRandomFileName()}";
         ProcessStartInfo start = launcher.CreateStart(name);
         string tag = KillSentinel.Add(start);
 
@@ -83,7 +88,7 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
         }
         catch (Win32Exception error)
         {
-            throw new CommandException(NotStarted, $"-Isolated cannot start PowerShell: {error.Message}", start.FileName, error);
+            throw new CommandException(NotStarted, $"the handler cannot start PowerShell: {error.Message}", start.FileName, error);
         }
     }
 
@@ -178,9 +183,6 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
                     attempt.UsesPrograms = false;
                     ResumeTimer();
                     _started.SetResult();
-                    break;
-                case ReportKind.Warning when detail is null:
-                    warnings.Advise(attempt.Message, text!);
                     break;
                 case ReportKind.Output or ReportKind.Warning:
                     (kind == ReportKind.Output ? output : warnings).Add(attempt.Message, text!, detail!);

@@ -56,7 +56,7 @@ internal sealed class IsolatedJob : IRunningJob
 
     public static WiberGroupMessage ReadMessage(BinaryReader reader, bool asJson, Reporter report)
     {
-        Message stored = JsonSerializer.Deserialize(reader.ReadString(), WiberJsonContext.Default.Message)!;
+        Message stored = ParseMessage(reader.ReadString());
         stored.Attempt = reader.ReadInt32();
         stored.Origin = reader.ReadOptional() is { } queue ? new IsolatedJob(queue, reader, report) : null;
         return new WiberGroupMessage(stored, asJson, reader.ReadString(), reader.ReadString(), reader.ReadString(), commit: null);
@@ -77,6 +77,45 @@ internal sealed class IsolatedJob : IRunningJob
     public void SetOutput(OutgoingMessage output, bool isTruncated) => throw WorkerStoresOutput();
 
     public Task StoreOutputAsync(OutgoingMessage output, CancellationToken cancellationToken) => throw WorkerStoresOutput();
+
+    /// <summary>The serializer's metadata would be half of all the code that the process compiles for an empty script.</summary>
+    private static Message ParseMessage(string text)
+    {
+        JsonElement json = JsonDocument.Parse(text, new JsonDocumentOptions { MaxDepth = int.MaxValue }).RootElement;
+        if (Find("headerList") is not null || Find("keyBase64") is not null)
+        {
+            return json.Deserialize(WiberJsonContext.Default.Message)!;
+        }
+
+        return new Message
+        {
+            Topic = json.GetProperty("topic").GetString()!,
+            Partition = json.GetProperty("partition").GetInt32(),
+            Offset = json.GetProperty("offset").GetInt64(),
+            Id = Find("id")?.GetString(),
+            IdIsExplicit = Find("idIsExplicit") is not null,
+            Key = Find("key")?.GetString(),
+            Sender = Find("sender")?.GetString(),
+            Recipient = Find("recipient")?.GetString(),
+            Headers = Find("headers")?.EnumerateObject().ToDictionary(each => each.Name, each => each.Value.GetString()!),
+            ContentType = Find("contentType")?.GetString(),
+            Payload = json.GetProperty("payload"),
+            Encoding = Find("encoding")?.GetString(),
+            IsPayloadNull = Find("payloadIsNull") is not null,
+            Timestamp = Find("timestamp")?.GetDateTimeOffset(),
+            TimestampBoundMs = Find("timestampBoundMs")?.GetDouble(),
+            ClientTimestamp = Find("clientTimestamp")?.GetDateTimeOffset(),
+            CorrectedTimestamp = Find("correctedTimestamp")?.GetDateTimeOffset(),
+            CorrectedBoundMs = Find("correctedBoundMs")?.GetDouble(),
+            Late = Find("late")?.GetBoolean(),
+            Hlc = Find("hlc"),
+            Term = Find("term")?.GetInt64(),
+        };
+
+        JsonElement? Find(string name) => json.TryGetProperty(name, out JsonElement value) && value.ValueKind != JsonValueKind.Null
+            ? value
+            : null;
+    }
 
     private static NotSupportedException WorkerStoresOutput() => new("the worker stores the output of an isolated process");
 }

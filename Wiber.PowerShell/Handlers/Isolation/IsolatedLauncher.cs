@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Diagnostics;
 using System.Management.Automation;
+using System.Text;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Messages;
 
@@ -14,9 +15,12 @@ namespace Wiber.PowerShell.Handlers.Isolation;
 internal sealed class IsolatedLauncher(HandlerSource source, RunspaceTemplate template, bool asJson)
 {
     private readonly IDictionary _environment = Environment.GetEnvironmentVariables();
+    private readonly Encoding _outputEncoding = Console.OutputEncoding;
     private readonly string[] _folders = [Path.GetDirectoryName(typeof(IsolatedLauncher).Assembly.Location)!, template.Folder];
     private readonly byte[] _registration = Frames.Encode(writer =>
     {
+        writer.WriteEncoding(Console.InputEncoding);
+        writer.WriteEncoding(Console.OutputEncoding);
         writer.WriteBytes(Frames.Encode(source.Write));
         template.Write(writer);
         writer.Write(asJson);
@@ -26,9 +30,9 @@ internal sealed class IsolatedLauncher(HandlerSource source, RunspaceTemplate te
     public CommandException DescribeFailedStart(string? reason) => new(
         new Failure("ProcessNotStarted", ErrorCategory.ResourceUnavailable, "Fix the cause, and restart the worker.", EndsPipeline: true),
         Array.Find(_folders, folder => !Directory.Exists(folder)) is { } missing
-            ? $"-Isolated cannot start an attempt, because the folder {missing} no longer exists; restart the worker with a module and "
+            ? $"the handler cannot start a process, because the folder {missing} no longer exists; restart the worker with a module and "
                 + "a current folder that exist"
-            : $"-Isolated cannot start an attempt, so restart the worker after you have fixed this: {reason}");
+            : $"the handler cannot start a process, so restart the worker after you have fixed this: {reason}");
 
     /// <summary>Returns the request that an <see cref="IsolatedSession"/> reads. Without a message, it only initializes.</summary>
     public byte[] CreateRequest(WiberMessage? message) => Frames.Encode(writer =>
@@ -55,6 +59,8 @@ internal sealed class IsolatedLauncher(HandlerSource source, RunspaceTemplate te
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
+            StandardOutputEncoding = _outputEncoding,
+            StandardErrorEncoding = _outputEncoding,
             CreateNoWindow = true,
             WorkingDirectory = home,
         };

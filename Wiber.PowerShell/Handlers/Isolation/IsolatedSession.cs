@@ -45,6 +45,8 @@ internal sealed class IsolatedSession : IDisposable
 
     private void Serve()
     {
+        // PowerShell decodes the output of programs with the console's encoding, and on Windows this process has a new console.
+        (Console.InputEncoding, Console.OutputEncoding) = (_reader.ReadEncoding(), _reader.ReadEncoding());
         byte[] encodedSource = _reader.ReadBytes();
         var template = new RunspaceTemplate(_reader);
         bool asJson = _reader.ReadBoolean();
@@ -59,8 +61,7 @@ internal sealed class IsolatedSession : IDisposable
                 template,
                 () => new HandlerSource(new BinaryReader(new MemoryStream(encodedSource))),
                 new HandlerLog((text, prefix) => Report(ReportKind.Output, text, prefix)),
-                new HandlerLog((text, prefix) => Report(ReportKind.Warning, text, prefix)),
-                environment: null);
+                new HandlerLog((text, prefix) => Report(ReportKind.Warning, text, prefix)));
             Report(ReportKind.Started);
             return runspace;
         });

@@ -71,7 +71,7 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
             new(
                 "isolated",
                 Script(
-                    $"{processes:N0} empty jobs with `-Isolated`",
+                    $"{processes:N0} empty script files with `-FilePath`",
                     (cluster, token) => module.RunIsolatedAsync(cluster, processes, token)),
                 Script("`Start-Job`, four at a time", (cluster, token) => module.RunStartJobAsync(cluster, processes, token)),
                 1),

@@ -110,12 +110,13 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
         return RunAsync(cluster, Module, script, stored: 0, cancellationToken);
     }
 
-    /// <summary>Runs empty jobs in four processes at a time, and fails if a process is left.</summary>
+    /// <summary>Runs an empty script file in four processes at a time, and fails if a process is left.</summary>
     public Task<double> RunIsolatedAsync(WiberCluster cluster, long count, CancellationToken cancellationToken)
     {
         string script = $$"""
             $null = New-WiberQueue empty -Attempts 1
-            $null = Register-WiberHandler empty -Isolated -Parallel 4 { }
+            $file = New-Item (Join-Path (Split-Path $env:WIBER_CONFIG) empty.ps1) -Value 'param($Number)' -Force
+            $null = Register-WiberHandler empty -FilePath $file -Parallel 4
             $clock = [Diagnostics.Stopwatch]::StartNew()
             1..{{count}} | Start-WiberJob empty | Receive-WiberJob -Wait
             {{count}} / $clock.Elapsed.TotalSeconds
