@@ -383,9 +383,12 @@ public sealed partial class SimulationRun
     /// Some seeds limit AppendEntries to one entry, so a joining node needs time in proportion to the log, which grows with the
     /// length of the run. Each backlog entry that a node copies therefore extends the deadline by the mean time of one read, one
     /// round trip and one write. An entry counts once for each node, so a node that stalls or starts over still fails the check.
+    /// The same holds for a backlog of jobs that miss their deadline: some seeds end only one in each step, which takes four commits.
     /// </summary>
     private void WaitFor(Func<bool> condition, string what)
     {
+        int overdue = _model.Queue.OverdueCount;
+        long commitUs = _world.Plan.DelayUsMax + _world.Plan.DiskDelayUsMax + _world.Plan.ApplyDelayUsMax;
         ulong backlogEnd = _checker.Committed.Value;
         ulong[] copied = [.. _nodes.Select(BacklogHeldBy)];
         long endUs = (_tick + HealedTicksMax) * World.TickUs;
@@ -398,6 +401,8 @@ public sealed partial class SimulationRun
                 copied[i] = held;
             }
 
+            endUs += (_model.Queue.OverdueCount - overdue) * 4 * commitUs;
+            overdue = _model.Queue.OverdueCount;
             endUs += ActAsOperator() ? OperatorTicks * World.TickUs : 0;
 
             Check.That(

@@ -51,8 +51,11 @@ internal sealed class ModelJob(JobId id, string? key, int order)
     /// <summary>The calendar time at which its delay ends, or null if it is not delayed.</summary>
     public long? DelayedUntilUs { get; set; }
 
-    /// <summary>The time in its message. A scan before that time delays the job.</summary>
+    /// <summary>The time in its message. A scan before that time delays the job, unless the queue has recorded the end of the delay.</summary>
     public long? HeaderDueUs { get; set; }
+
+    /// <summary>Whether its delay ended under a deadline, which records that. Calendar time can be ahead of the scan's timestamp.</summary>
+    public bool WokeUnderDeadline { get; set; }
 
     /// <summary>Whether a cancellation named it. That has no effect while its dead letter is being stored.</summary>
     public bool WasSelected { get; set; }
@@ -100,7 +103,7 @@ internal sealed class ModelJob(JobId id, string? key, int order)
     {
         Release(isAttempt: false);
         (End, Turn, Attempts, HasFailedForGood, IsCancelled, DueUs, Letter) = (null, null, 0, false, false, 0, null);
-        WaitingSinceUs = null;
+        (WaitingSinceUs, WokeUnderDeadline) = (null, false);
     }
 }
 

@@ -72,6 +72,7 @@ internal sealed partial class QueueModel
         {
             LatestWokenDueUs = Math.Max(LatestWokenDueUs, job.DelayedUntilUs!.Value);
             (job.DelayedUntilUs, job.IsRequeued) = (null, IsScanned(job.Id));
+            job.WokeUnderDeadline = _policy is { StartWithinMs: > 0 };
         }
 
         return GroupStatus.Steered;

@@ -185,7 +185,8 @@ internal sealed partial class QueueModel(ModelTopics topics)
             if (isKnown && FindTracked(job.Id) is { } state)
             {
                 Check.That(_offsets[job.Id.Partition].Offset <= job.Id.Offset, $"entry {index} commits past the unfinished {job.Id}");
-                if (job is { Turn: null, IsRequeued: false } && job.HeaderDueUs > _nowUs && state.Details.ChangedUs == 0)
+                if (job is { Turn: null, IsRequeued: false, WokeUnderDeadline: false }
+                    && job.HeaderDueUs > _nowUs && state.Details.ChangedUs == 0)
                 {
                     job.DelayedUntilUs = job.HeaderDueUs;
                 }
