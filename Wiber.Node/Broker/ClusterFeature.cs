@@ -102,6 +102,9 @@ internal readonly record struct ClusterFeature(int Since, string Name = "")
     /// <summary>The policy of a queue can limit when its jobs start.</summary>
     public static ClusterFeature StartLimits => new(ClusterVersion.JobConditions, "rate limits and deadlines to start");
 
+    /// <summary>The error of a job that missed its deadline states whether a worker was connected.</summary>
+    public static ClusterFeature DeadlineReasons => new(ClusterVersion.DeadlineReasons);
+
     /// <summary>An older leader would pause a schedule whose expression it cannot read.</summary>
     public static ClusterFeature Intervals => new(ClusterVersion.JobConditions, "schedules with an interval");
 

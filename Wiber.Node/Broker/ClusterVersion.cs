@@ -35,6 +35,9 @@ internal static class ClusterVersion
     /// <summary>The version that introduced one rule for when a job may run, among other features.</summary>
     public const int JobConditions = 9;
 
+    /// <summary>The version that introduced the reason for a missed deadline.</summary>
+    public const int DeadlineReasons = 10;
+
     /// <summary>The newest that this build knows.</summary>
-    public const int Newest = JobConditions;
+    public const int Newest = DeadlineReasons;
 }

@@ -44,8 +44,11 @@ internal static class MessageVersion
     /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.JobConditions"/>.</summary>
     public const ushort JobConditions = 11;
 
+    /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.DeadlineReasons"/>.</summary>
+    public const ushort DeadlineReasons = 12;
+
     /// <summary>The newest that this build knows.</summary>
-    public const ushort Newest = JobConditions;
+    public const ushort Newest = DeadlineReasons;
 
     /// <summary>What two nodes use of which one knows this.</summary>
     public static ushort With(ushort other) => Math.Min(other, Newest);

@@ -106,7 +106,7 @@ public sealed partial class DocumentedCurlTests(ITestOutputHelper output)
         async () =>
         {
             (_, string status) = await shell.TypeAsync("curl -s localhost:9101/v1/status");
-            return Regex.IsMatch(status, "\"clusterVersion\":[3-9]");
+            return Regex.IsMatch(status, "\"clusterVersion\":([3-9]|[0-9]{2})");
         },
         "cluster version 3 or later");
 

@@ -20,6 +20,7 @@ namespace Wiber.ClusterTests;
 /// <c>0.4.0</c> is of commit 1d6b129. <c>version-6</c> is of commit 32de74f3. <c>version-7</c> has a declared queue.
 /// <c>0.6.0</c> is of commit ae5bad7, and has a job in every state. <c>0.7.0</c> is of commit 17863f1, and has runs.
 /// <c>version-9</c> has runs with generations, and <c>0.8.0</c> is of commit a30aa1f6.
+/// <c>version-10</c> differs from it only in its version numbers.
 /// </summary>
 public sealed class UpgradeTests
 {
@@ -35,6 +36,7 @@ public sealed class UpgradeTests
     [InlineData("0.7.0")]
     [InlineData("version-9")]
     [InlineData("0.8.0")]
+    [InlineData("version-10")]
     public async Task A_folder_of_an_older_build_opens_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
@@ -62,6 +64,7 @@ public sealed class UpgradeTests
     [InlineData("0.7.0")]
     [InlineData("version-9")]
     [InlineData("0.8.0")]
+    [InlineData("version-10")]
     public async Task A_backup_of_an_older_build_is_restored_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(prepare: config => RestoreAsync(sample, config));

@@ -213,7 +213,7 @@ Describe 'The job recipes' -Tag NotOnWine {
         $null = New-WiberQueue cleanup.gone -StartWithin 1s
         $job = Start-WiberJob cleanup.gone | Wait-WiberJob -Timeout 60 3>$null
         $job.State | Should -Be Dead
-        $job.LastError | Should -BeLike '*no worker started the job within 1s'
+        $job.LastError | Should -BeLike '*no worker started the job within 1s, because none was connected'
         $serverScript | Should -Match '-StartWithin'
     }
 

@@ -26,6 +26,7 @@ internal sealed class VersionRaiser(MessageBroker broker, Func<ReplicaStatus> st
     /// <summary>What a cluster may have whose members all know a <see cref="MessageVersion"/>.</summary>
     public static int AllowedBy(ushort messageVersion) => messageVersion switch
     {
+        >= MessageVersion.DeadlineReasons => ClusterVersion.DeadlineReasons,
         >= MessageVersion.JobConditions => ClusterVersion.JobConditions,
         >= MessageVersion.JobRows => ClusterVersion.JobRows,
         >= MessageVersion.JobRecords => ClusterVersion.JobRecords,

@@ -8,8 +8,9 @@ namespace Wiber.Node.Background.Jobs;
 
 /// <summary>
 /// Coordinates the concurrent lease requests of one queue on the leader. It lets a scan continue after scans that are not applied
-/// yet, so that requests are pipelined, and keeps idle workers from all proposing for the same job. It only saves work: the state
-/// machine rejects a scan that does not fit, and decides every lease.
+/// yet, so that requests are pipelined, and keeps idle workers from all proposing for the same job. The state machine rejects a
+/// scan that does not fit, and selects the jobs of every lease. It cannot tell which of them are overdue, because that takes a read of
+/// the log, so the dispatcher proposes no lease until <see cref="StartDeadlineJob"/> has ended those.
 /// </summary>
 internal sealed class QueueDispatcher(MessageBroker broker)
 {
@@ -32,8 +33,13 @@ internal sealed class QueueDispatcher(MessageBroker broker)
     /// <param name="random">Selects the first topic to scan.</param>
     public ExchangeJobs? TryBegin(ExchangeJobs command, QueueOutlook outlook, bool isRepeated, ulong random)
     {
-        JobScan? scan = Scan(command, outlook, isRepeated, random);
         bool hasResults = command.Results.Count + command.Failures.Count > 0;
+        if (outlook is { HasDeadline: true, HasUnreceived: false } && broker.FindOverdue(command.Group, max: 1) is not null)
+        {
+            return hasResults ? command with { Max = 0 } : null;
+        }
+
+        JobScan? scan = Scan(command, outlook, isRepeated, random);
         bool hasJobs = outlook.AvailableCount > (isRepeated ? 0 : Volatile.Read(ref _claimed));
         if (scan is null && !hasResults && !hasJobs && !outlook.HasUnreceived)
         {

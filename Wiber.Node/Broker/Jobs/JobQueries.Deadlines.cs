@@ -1,59 +1,98 @@
-using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Clock;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Jobs;
 
 // What the leader needs to enforce the deadlines to start.
 internal sealed partial class JobQueries
 {
-    /// <summary>The queues with a deadline that are not paused and have a job that waits for a worker or a backoff, by name.</summary>
-    public WaitingQueue[] ListWaitingForDeadline(Timestamp now) => Read(() => Table.Queues
+    /// <summary>
+    /// The queues with a deadline that are not paused and have a job that waits for a worker or a backoff, by name. Each lease is
+    /// reported only once.
+    /// </summary>
+    /// <param name="nextCall">When the caller will ask again.</param>
+    public WaitingQueue[] TakeWaitingForDeadline(Timestamp nextCall) => Read(() => Table.Queues
         .Where(group => group is { IsPaused: false, Queue.Policy.StartWithinMs: > 0 } && HasWaitingJobs(group))
         .OrderBy(group => group.Name, StringComparer.Ordinal)
         .Select(group => new WaitingQueue(
             group.Name,
             group.Queue!.Policy!.Topic,
             TickMs: group.Queue.Policy.StartWithinMs / WaitClock.TicksPerDeadline,
-            IsAtLimit: group.Queue.FreeSlots == 0 || StartPace.Of(group.Queue).IsReached(now)))
+            LagMs: TakeLagUs(group.Queue, nextCall) / 1_000,
+            HasWorkers: group.Members.Count > 0))
         .ToArray());
 
-    /// <summary>The tick up to which messages are older than a queue's deadline, or null.</summary>
-    public WaitTick? FindDeadlineCutoff(string queue) => Read(() => FindCutoff(Table.Find(queue))?.Tick);
-
-    /// <summary>The jobs that have missed the deadline, as many as one entry takes.</summary>
+    /// <summary>Returns some of the jobs that have missed a queue's deadline as of the applied entries, or null if none has.</summary>
     /// <param name="queue">The queue.</param>
-    /// <param name="ends">For each partition, the offset after the messages up to <see cref="FindDeadlineCutoff"/>.</param>
-    public JobId[] ListOverdue(string queue, long[] ends) => Read(() =>
+    /// <param name="max">The maximum number of jobs.</param>
+    /// <param name="findOffsetAfter">Searches the log for a partition's first message after an entry. It runs outside the lock.</param>
+    public OverdueJobs? FindOverdue(string queue, int max, Func<string, int, LogIndex, long> findOffsetAfter)
     {
-        if (Table.Find(queue) is not { IsPaused: false } group || FindCutoff(group) is not (var rows, { TimeUs: var cutoffUs }))
+        if (Read(() => FindCutoff(queue)) is not var (jobs, topic, partitions, tick))
         {
-            return [];
+            return null;
         }
 
-        bool IsOld(JobId id) => id.Offset < ends.ElementAtOrDefault(id.Partition.Partition);
+        CutoffOffsets? cutoff = jobs.Cutoff;
+        if (cutoff is null || cutoff.Tick.Index != tick.Index)
+        {
+            IEnumerable<long> ends = Enumerable.Range(0, partitions).Select(partition =>
+                Math.Min(findOffsetAfter(topic, partition, tick.Index), tick.StableOffsets.GetValueOrDefault(partition, long.MaxValue)));
+            jobs.Cutoff = cutoff = new CutoffOffsets(tick, [.. ends]);
+        }
 
-        JobQueue jobs = group.Queue!;
+        return Read(() => Table.Find(queue) is { } group && group.Queue == jobs ? FindOverdue(group, topic, cutoff, max) : null);
+    }
+
+    /// <summary>A lost worker's jobs fill the running limit only until its session expires.</summary>
+    private static long TakeLagUs(JobQueue queue, Timestamp nextCall)
+    {
+        long lagUs = queue.FreeSlots == 0 || StartPace.Of(queue).CountFree(nextCall) == 0 ? 0 : queue.LeaseLagUs;
+        queue.LeaseLagUs = long.MaxValue;
+        return lagUs;
+    }
+
+    private static IEnumerable<JobSpan> ListOverdue(JobQueue queue, JobRows rows, CutoffOffsets cutoff)
+    {
+        bool IsOld(JobId id) => id.Offset < cutoff.Ends.ElementAtOrDefault(id.Partition.Partition);
+
         IEnumerable<JobSpan> inMemory =
-            from partition in Enumerable.Range(0, ends.Length)
-            from job in jobs.FindInPartition(new TopicPartition(rows.Topic, partition))?.TakeWhile(job => IsOld(job.Id)) ?? []
-            where job.State.CanRunSince(cutoffUs)
+            from partition in Enumerable.Range(0, cutoff.Ends.Length)
+            from job in queue.FindInPartition(new TopicPartition(rows.Topic, partition))?.TakeWhile(job => IsOld(job.Id)) ?? []
+            where job.State.CanRunSince(cutoff.Tick.TimeUs)
             select new JobSpan(job.Id, job.State);
-        long kibibytes = 0;
-        return inMemory
-            .Concat(rows.List(JobList.ByDueTime, through: cutoffUs).Where(due => IsOld(due.Id)).Select(due => rows.Find(due.Id)!.Value))
-            .Take(Math.Min(EnforceDeadline.JobsMax, Table.Bounds.RowsPerEntry))
-            .TakeWhile((job, i) => (kibibytes += job.State.Kibibytes) <= QueueLimits.KibibytesPerLease || i == 0)
-            .Select(job => job.Id).ToArray();
-    });
+        return inMemory.Concat(
+            rows.List(JobList.ByDueTime, through: cutoff.Tick.TimeUs).Where(due => IsOld(due.Id)).Select(due => rows.Find(due.Id)!.Value));
+    }
 
-    /// <summary>The unscanned messages of a declared queue's topic, or null; and how many of them the queue can take.</summary>
-    public (TopicBacklog? Backlog, int Capacity) FindBacklog(string queue) => Read(() =>
-        Table.Find(queue) is { Queue: { Policy: { } policy } jobs } group
-            ? (new QueueReader(Table, Topics, group, jobs).FindBacklog(policy.Topic), Table.FindJobCapacity(jobs))
-            : default);
+    private OverdueJobs? FindOverdue(ConsumerGroup group, string topic, CutoffOffsets cutoff, int max)
+    {
+        JobQueue queue = group.Queue!;
+        if (FindRows(queue) is not { } rows)
+        {
+            return null;
+        }
+
+        long kibibytes = 0;
+        JobId[] jobs =
+        [
+            .. ListOverdue(queue, rows, cutoff).Take(Math.Min(max, Table.Bounds.RowsPerEntry))
+                .TakeWhile((job, i) => (kibibytes += job.State.Kibibytes) <= QueueLimits.KibibytesPerLease || i == 0)
+                .Select(job => job.Id),
+        ];
+        if (jobs.Length > 0)
+        {
+            return new OverdueJobs(jobs);
+        }
+
+        TopicBacklog? backlog = new QueueReader(Table, Topics, group, queue).FindBacklog(topic);
+        bool hasOldMessages = backlog is not null && backlog.ScanOffsets.Zip(cutoff.Ends).Any(each => each.First < each.Second);
+        int capacity = Table.FindJobCapacity(queue);
+        return hasOldMessages && capacity > 0 ? new OverdueJobs([], backlog, capacity) : null;
+    }
 
     private bool HasWaitingJobs(ConsumerGroup group) =>
         group.Queue!.Count > group.Queue.RunningCount || group.Queue.CountRows(JobList.ByDueTime) > 0
@@ -61,19 +100,31 @@ internal sealed partial class JobQueries
             each.Value.NextToScan + group.Queue.CountAhead(each.Key) < Topics.FindBounds(each.Key)?.EndOffset
             || group.Queue.FindRows(each.Key.Topic)?.Count(JobList.Waiting, each.Key.Partition) > 0);
 
-    private (JobRows Rows, WaitTick Tick)? FindCutoff(ConsumerGroup? group) =>
-        group?.Queue?.Policy is { StartWithinMs: > 0 } policy && Topics.FindTopic(policy.Topic) is { Topic: var topic }
-        && group.Queue.FindRows(topic) is { } rows && new WaitClock(rows, policy.StartWithinMs).Cutoff is { } tick
-            ? (rows, tick)
-            : null;
+    private JobRows? FindRows(JobQueue queue) =>
+        queue.Policy is { } policy && Topics.FindTopic(policy.Topic) is { } topic ? queue.FindRows(topic.Topic) : null;
+
+    private (JobQueue Queue, string Topic, int Partitions, WaitTick Tick)? FindCutoff(string name)
+    {
+        if (Table.Find(name)?.Queue is not { Policy: { StartWithinMs: > 0 } policy } queue || FindRows(queue) is not { } rows)
+        {
+            return null;
+        }
+
+        WaitTick? tick = new WaitClock(rows, policy.StartWithinMs).Cutoff;
+        return tick is null ? null : (queue, policy.Topic, Topics.FindTopic(policy.Topic)!.Value.PartitionCount, tick);
+    }
 }
 
 /// <summary>A queue whose jobs wait under a deadline to start.</summary>
 /// <param name="Name">The queue.</param>
 /// <param name="Topic">Its topic.</param>
 /// <param name="TickMs">The time to report in one tick.</param>
-/// <param name="IsAtLimit">
-/// Whether its policy lets no job start now, so that the time does not count. A lost worker's jobs fill the running limit only until
-/// its session expires.
-/// </param>
-internal sealed record WaitingQueue(string Name, string Topic, long TickMs, bool IsAtLimit);
+/// <param name="LagMs">See <see cref="JobQueue.LeaseLagUs"/>. It is 0 if a limit lets no job start.</param>
+/// <param name="HasWorkers">Whether it has a member.</param>
+internal sealed record WaitingQueue(string Name, string Topic, long TickMs, long LagMs, bool HasWorkers);
+
+/// <summary>Jobs that have missed their deadline.</summary>
+/// <param name="Jobs">Jobs that the queue has scanned.</param>
+/// <param name="Unscanned">If there are none, the backlog that starts with messages that are older than the deadline.</param>
+/// <param name="Capacity">The number of those that the queue can take.</param>
+internal sealed record OverdueJobs(JobId[] Jobs, TopicBacklog? Unscanned = null, int Capacity = 0);

@@ -70,6 +70,7 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
         {
             IsPaused = group.IsPaused,
             IsLimited = queue.MaxRunning > 0 || !pace.Absorbs((long)group.Members.Count * PrefetchLimit.DistantJobsMax),
+            HasDeadline = queue.Policy is { StartWithinMs: > 0 },
             HasUnreceived = free > 0 && member.FindUnreceived(command.After).Count > 0,
         };
         if (group.IsPaused || outlook.HasUnreceived)
@@ -153,6 +154,8 @@ internal sealed record QueueOutlook(GroupMember Member)
 
     /// <summary>Whether the member must not prefetch, because a job counts against the limits when it is leased, not when it starts.</summary>
     public bool IsLimited { get; init; }
+
+    public bool HasDeadline { get; init; }
 
     /// <summary>Whether the member holds a lease that it has not received, and the rate limit allows it to start.</summary>
     public bool HasUnreceived { get; init; }

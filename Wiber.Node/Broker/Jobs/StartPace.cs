@@ -38,6 +38,9 @@ internal readonly record struct StartPace(JobRate Rate, long LastUs)
     /// <summary>Whether the workers take the slots as they come, so that the waiting jobs wait for the limit.</summary>
     public bool IsReached(Timestamp now) => Rate.IsLimit && now.Us < Next.Us + CatchUpUs;
 
+    /// <summary>How much later than the limit allows a job would start.</summary>
+    public long FindLagUs(Timestamp now) => Rate.IsLimit ? Math.Max(0, now.Us - Next.Us - CatchUpUs) : long.MaxValue;
+
     /// <summary>Whether jobs that were leased earlier could all start at once without breaking the limit.</summary>
     public bool Absorbs(long count) => SpanOf(count) <= CatchUpUs;
 

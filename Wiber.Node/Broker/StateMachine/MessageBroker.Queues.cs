@@ -15,6 +15,9 @@ internal sealed partial class MessageBroker
     /// <summary>Sizes the reads of a lease. Larger messages only take more reads.</summary>
     private const int BytesPerJobGuess = 4 * 1024;
 
+    /// <inheritdoc cref="JobQueries.FindOverdue"/>
+    public OverdueJobs? FindOverdue(string queue, int max) => Jobs.FindOverdue(queue, max, FindOffsetAfter);
+
     /// <summary>Reads the keys and sizes of a topic's next messages for a queue. Returns null if there are none.</summary>
     public JobScan? ScanJobs(string group, TopicBacklog backlog, int jobsMax)
     {

@@ -31,13 +31,14 @@ internal sealed class RetentionServices : IDisposable
         });
         env.Jobs.Add(Parts.CreateJobs());
         env.Jobs.Add([new KeyIndexJob(Parts)]);
-        env.Jobs.Add(
-            [new StartDeadlineJob(data.Broker, FindLedTerm, () => clocks.Synchronizer.Elapsed, () => clocks.Synchronizer.Timestamp)]);
+        var deadlines = new StartDeadlineJob(
+            data.Broker, FindLedTerm, Parts.IsAtReserve, () => clocks.Synchronizer.Elapsed, () => clocks.Synchronizer.Timestamp);
+        env.Jobs.Add([deadlines]);
     }
 
     public RetentionParts Parts { get; }
 
     public void Dispose() => Parts.Ages.Save();
 
-    private Term? FindLedTerm() => Parts.Status() is { Role: Role.Leader, Term: var term } && !Parts.IsAtReserve() ? term : null;
+    private Term? FindLedTerm() => Parts.Status() is { Role: Role.Leader, Term: var term } ? term : null;
 }

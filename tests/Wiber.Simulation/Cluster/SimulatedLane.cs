@@ -1,5 +1,6 @@
 using Wiber.Client.Messages;
 using Wiber.Node.Background;
+using Wiber.Node.Broker.Commands;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
@@ -53,12 +54,24 @@ internal sealed class SimulatedLane(World world, SimulatedNode node, JobLane lan
         }
     }
 
+    private void CheckTicks(ProposalBatch batch)
+    {
+        if (batch.Proposals is [{ Kind: EntryKind.Command } only]
+            && BrokerCommand.TryDecode(only.Record.Span.Slice(LogRecordHeader.Bytes, only.BodyBytes), out BrokerCommand? command)
+            && command is EnforceDeadline { WaitedMs: { } waitedMs }
+            && world.Oracle.Queue.CheckTick(node.Broker.AppliedIndex, waitedMs) is { } limit)
+        {
+            world.Tally.Add($"ticks of a deadline at the {limit}");
+        }
+    }
+
     private void Step()
     {
         if (lane.Step(world.Events.NowUs / 1000) is { } batch)
         {
             JobMutants.Change(world.Mutant, batch, node.Broker);
             node.CheckProposals(batch);
+            CheckTicks(batch);
             NoteLetters(batch);
             batch.Submit(Propose, () => After(0, Step));
             return;

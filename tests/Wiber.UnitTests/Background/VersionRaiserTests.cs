@@ -24,6 +24,7 @@ public sealed class VersionRaiserTests(SingleNode node) : IClassFixture<SingleNo
     [InlineData(MessageVersion.JobRecords, ClusterVersion.JobRecords)]
     [InlineData(MessageVersion.JobRows, ClusterVersion.JobRows)]
     [InlineData(MessageVersion.JobConditions, ClusterVersion.JobConditions)]
+    [InlineData(MessageVersion.DeadlineReasons, ClusterVersion.DeadlineReasons)]
     public void A_member_that_does_not_know_more_keeps_it_down(int messageVersion, int allowed) =>
         Assert.Equal(allowed, VersionRaiser.AllowedBy((ushort)messageVersion));
 }

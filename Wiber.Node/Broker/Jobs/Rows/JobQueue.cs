@@ -38,6 +38,15 @@ internal sealed partial class JobQueue
     /// <summary>The entry in which a worker last left, and why. It only selects a grace period for a warning, and is not stored.</summary>
     public (ulong Index, LeaveReason Reason) LastLeave { get; set; }
 
+    /// <summary>
+    /// How closely the leases have followed the limits since the leader last read this: the least time by which one of them started
+    /// later than the limits allowed. It only decides what the leader proposes, and is not stored.
+    /// </summary>
+    public long LeaseLagUs { get; set; } = long.MaxValue;
+
+    /// <summary>The last result of a search in the log for the messages that are older than the deadline; not stored.</summary>
+    public CutoffOffsets? Cutoff { get; set; }
+
     /// <summary>Null unless the queue is declared.</summary>
     public StoredPolicy? Policy { get; set; }
 

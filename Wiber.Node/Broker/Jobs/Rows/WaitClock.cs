@@ -19,6 +19,10 @@ internal readonly struct WaitClock(JobRows rows, long deadlineMs)
     /// <summary>The latest tick that is at least a deadline ago, or null.</summary>
     public WaitTick? Cutoff => ListPassed() is [.., var tick] ? Read(tick) : null;
 
+    /// <summary>The entry at which the latest interval between two ticks began, or 0.</summary>
+    public LogIndex IntervalStart =>
+        new((ulong)rows[JobMark.TickIndex, rows.ListScopes(JobMark.TickTime).SkipLast(1).LastOrDefault(-1)]);
+
     public void Tick(long waitedMs, WaitTick tick)
     {
         long total = rows.ListScopes(JobMark.TickTime).LastOrDefault() + waitedMs;

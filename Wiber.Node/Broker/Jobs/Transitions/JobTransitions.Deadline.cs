@@ -2,6 +2,7 @@ using Wiber.Client.Text;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Jobs.Transitions;
 
@@ -35,12 +36,13 @@ internal sealed partial class JobTransitions
         }
 
         long cutoffUs = clock.Cutoff?.TimeUs ?? -1;
+        string? error = null;
         foreach (JobId id in Edit.Group.IsPaused ? [] : command.Overdue)
         {
             // A follow-up whose run has continued must wait again, and so is not overdue.
             if (Queue.FindSpan(id) is { } job && job.State.CanRunSince(cutoffUs) && !TryDefer(job) && !job.State.HasFailedForGood)
             {
-                string error = $"missed its deadline: no worker started the job within {Quantity.Time(DeadlineMs)}";
+                error ??= DescribeMiss(clock);
                 JobNote note = job.State.Details;
                 Annotate(job, note with
                 {
@@ -61,6 +63,20 @@ internal sealed partial class JobTransitions
                 End(job, FindRemoval(id) ?? JobPhase.Dead, letter);
             }
         }
+    }
+
+    /// <summary>A worker that joins while a backlog of overdue jobs is ended was not connected when they missed the deadline.</summary>
+    private string DescribeMiss(WaitClock clock)
+    {
+        string error = $"missed its deadline: no worker started the job within {Quantity.Time(DeadlineMs)}";
+        if (!Step.Table.Supports(ClusterFeature.DeadlineReasons))
+        {
+            return error;
+        }
+
+        LogIndex start = clock.IntervalStart;
+        bool hadWorker = Edit.Group.Members.Values.Any(member => member.JoinedAt < start);
+        return error + (hadWorker ? ", although one was connected" : ", because none was connected");
     }
 
     /// <summary>The jobs that a reset runs again have old messages.</summary>

@@ -224,6 +224,13 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
             LeaseFrom(member, topics[(Draw(-1, topics.Count) + i) % topics.Count], max, jobs);
         }
 
+        if (jobs.Count > 0)
+        {
+            bool isCutShort = jobs.Count == free && free < command.Max;
+            long lagUs = isCutShort || _queue.FreeSlots == 0 ? 0 : pace.FindLagUs(_now);
+            _queue.LeaseLagUs = Math.Min(_queue.LeaseLagUs, lagUs);
+        }
+
         NoteStarts(pace, jobs);
         return jobs;
     }

@@ -41,6 +41,9 @@ internal sealed class ModelJob(JobId id, string? key, int order)
     /// <summary>Since when it has had neither a holder nor a delay, at the latest; or null.</summary>
     public long? WaitingSinceUs { get; set; }
 
+    /// <summary>The timestamp and the total of the tick since which it has certainly lacked only a worker, or null.</summary>
+    public (long TimeUs, long TotalMs)? RunnableSince { get; set; }
+
     public bool IsAlone { get; set; }
 
     public bool IsStarted { get; set; }
@@ -51,7 +54,7 @@ internal sealed class ModelJob(JobId id, string? key, int order)
     /// <summary>The calendar time at which its delay ends, or null if it is not delayed.</summary>
     public long? DelayedUntilUs { get; set; }
 
-    /// <summary>The time in its message. A scan before that time delays the job, unless the queue has recorded the end of the delay.</summary>
+    /// <summary>The time in its message. A scan before that time delays the job, unless <see cref="WokeUnderDeadline"/>.</summary>
     public long? HeaderDueUs { get; set; }
 
     /// <summary>Whether its delay ended under a deadline, which records that. Calendar time can be ahead of the scan's timestamp.</summary>
@@ -103,7 +106,7 @@ internal sealed class ModelJob(JobId id, string? key, int order)
     {
         Release(isAttempt: false);
         (End, Turn, Attempts, HasFailedForGood, IsCancelled, DueUs, Letter) = (null, null, 0, false, false, 0, null);
-        (WaitingSinceUs, WokeUnderDeadline) = (null, false);
+        (WaitingSinceUs, RunnableSince, WokeUnderDeadline) = (null, null, false);
     }
 }
 

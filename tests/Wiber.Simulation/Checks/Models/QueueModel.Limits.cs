@@ -6,7 +6,8 @@ using JobStatus = Wiber.Client.Api.Groups.JobStatus;
 
 namespace Wiber.Simulation.Checks.Models;
 
-// No second has more starts than the rate limit and a tenth, and no job misses its deadline early.
+// No second has more starts than the rate limit and a tenth, and no job misses its deadline early. No time counts toward a deadline
+// while the queue is at a limit, and no overdue job starts.
 internal sealed partial class QueueModel
 {
     /// <summary>The limit and the deadline that workers declare. The model does not trust those in the log.</summary>
@@ -17,11 +18,29 @@ internal sealed partial class QueueModel
     /// <summary>Timestamps run a tenth slower while they are ahead, and the clocks drift.</summary>
     private const long WaitUsMin = StartWithinMs * 800L;
 
+    /// <summary>A start this soon after the previous one is as early as the rate limit allows.</summary>
+    private const long PacedUsMax = 1_500_000 / StartsPerSecond;
+
     private readonly Queue<long> _startsUs = new();
+
+    /// <summary>The ticks, and the leases that reached a limit, in log order.</summary>
+    private readonly List<(LogIndex Index, string? Limit)> _ticksAndLimits = [];
+    private long _totalMs;
+
+    /// <summary>The total before the latest tick with time. That tick can have been in flight when the leader proposed a lease.</summary>
+    private long _knownTotalMs;
 
     public int LimitedStartCount { get; private set; }
 
     public int OverdueCount { get; private set; }
+
+    /// <summary>Checks a tick that a leader proposes. Returns the limit that a lease has reached since the previous tick, or null.</summary>
+    public string? CheckTick(LogIndex applied, long waitedMs)
+    {
+        (LogIndex index, string? limit) = _ticksAndLimits.FindLast(each => each.Index <= applied);
+        Check.That(limit is null || waitedMs == 0, $"{waitedMs} ms count toward the deadline, although entry {index} reached the {limit}");
+        return limit;
+    }
 
     private void CheckRate(LogIndex index)
     {
@@ -31,6 +50,11 @@ internal sealed partial class QueueModel
         }
 
         LimitedStartCount++;
+        if (_startsUs.Count > 0 && _nowUs - _startsUs.Last() <= PacedUsMax)
+        {
+            _ticksAndLimits.Add((index, "rate limit"));
+        }
+
         _startsUs.Enqueue(_nowUs);
         while (_nowUs - _startsUs.Peek() >= TimeSpan.MicrosecondsPerSecond)
         {
@@ -38,6 +62,43 @@ internal sealed partial class QueueModel
         }
 
         Check.That(_startsUs.Count <= StartsPerSecond * 11 / 10, $"entry {index} exceeds the rate limit: {_startsUs.Count} starts in a second");
+    }
+
+    private void NoteRunningLimit(LogIndex index)
+    {
+        if (_limit > 0 && _jobs.Count(job => job.Holder is not null) == _limit)
+        {
+            _ticksAndLimits.Add((index, "running limit"));
+        }
+    }
+
+    /// <summary>The lease of a job that has failed for good only stores its letter.</summary>
+    private void CheckDeadline(LogIndex index, ModelJob job)
+    {
+        long waitedMs = _knownTotalMs - (job.RunnableSince?.TotalMs ?? _knownTotalMs);
+        Check.That(
+            job.HasFailedForGood || waitedMs < StartWithinMs, $"entry {index} starts {job.Id} after its deadline, after {waitedMs} ms");
+    }
+
+    private void RestartDeadlines() => _jobs.ForEach(job => job.RunnableSince = null);
+
+    private void Tick(LogIndex index, long waitedMs)
+    {
+        _ticksAndLimits.Add((index, null));
+        if (_isPaused || _policy is not { StartWithinMs: > 0 })
+        {
+            return;
+        }
+
+        _knownTotalMs = waitedMs > 0 ? _totalMs : _knownTotalMs;
+        _totalMs += waitedMs;
+        foreach (ModelJob job in _jobs.Where(job => job.RunnableSince is null && Owns(job) && _balance.IsVisible(job.Id)))
+        {
+            bool canRun = IsScanned(job.Id)
+                ? FindTracked(job.Id)?.CanRunSince(_nowUs) == true
+                : job is { Key: null, HeaderDueUs: null, DelayedUntilUs: null, WokeUnderDeadline: false };
+            job.RunnableSince = canRun ? (_nowUs, _totalMs) : null;
+        }
     }
 
     private void NoteWaiting()
@@ -51,6 +112,11 @@ internal sealed partial class QueueModel
     private GroupStatus Enforce(LogIndex index, EnforceDeadline command)
     {
         _scan = command.Scan;
+        if (command.WaitedMs is { } waitedMs)
+        {
+            Tick(index, waitedMs);
+        }
+
         foreach (ModelJob job in FindJobs(command.Overdue).Where(job => job is { End: null, HasFailedForGood: false }))
         {
             if (FindTracked(job.Id) is { HasFailedForGood: true })

@@ -87,6 +87,7 @@ internal sealed partial class QueueModel
         }
 
         _balance.Restart();
+        RestartDeadlines();
         foreach (PartitionOffset reset in command.Offsets)
         {
             // The queue can have gained the partition since its last entry.

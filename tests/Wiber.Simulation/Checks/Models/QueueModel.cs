@@ -256,12 +256,15 @@ internal sealed partial class QueueModel(ModelTopics topics)
                 $"entry {index} must not lease {job.Id} to {state.Holder}");
             CheckAwaited(index, job);
             CheckRate(index);
+            CheckDeadline(index, job);
             Check.That(_nowUs >= job.DueUs, $"entry {index} leases {job.Id} although it is postponed");
             Check.That(
                 _limit == 0 || _jobs.Count(other => other.Holder is not null) < _limit, $"entry {index} exceeds the limit of {_limit} jobs");
             (job.Holder, job.Lease, job.IsAlone) = (state.Holder, index, state.Phase == JobPhase.Alone);
+            NoteRunningLimit(index);
         }
 
+        job.RunnableSince = job.RunnableSince is { } since && state.CanRunSince(since.TimeUs) ? since : null;
         Check.That(
             (job.Holder, job.Lease) == (state.Holder, state.Lease),
             $"{job.Id} is leased to {state.Holder} after entry {index}, but {job.Holder} holds it");
@@ -280,6 +283,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
     private GroupStatus Declare(StoredPolicy policy)
     {
         _startsUs.Clear();
+        RestartDeadlines();
         _policy = topics.Find(policy.Topic) is null ? null : policy;
         return _policy is null ? GroupStatus.UnknownPartition : GroupStatus.Steered;
     }

@@ -1,3 +1,4 @@
+using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
@@ -67,6 +68,14 @@ internal sealed class JobBench : IDisposable
         }
 
         return string.Join(' ', _jobs.Where(job => leased.Contains(job.Value)).Select(job => job.Key));
+    }
+
+    /// <summary>Requests jobs through the leader's dispatcher, and returns their names in order.</summary>
+    public string[] Lease(int max)
+    {
+        ExchangeJobs? command = new QueueDispatcher(Node.Broker).TryBegin(Poll with { Max = max }, Foresee(), isRepeated: true, random: 0);
+        JobId[] leased = command is null ? [] : [.. Send(command).Jobs.Select(job => job.Id)];
+        return [.. _jobs.Where(job => leased.Contains(job.Value)).Select(job => job.Key)];
     }
 
     /// <summary>Sends a request for jobs whose response is lost, and returns the number of jobs in it.</summary>

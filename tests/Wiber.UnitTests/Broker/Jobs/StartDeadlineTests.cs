@@ -1,4 +1,5 @@
 using Wiber.Client.Messages;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Transactions;
@@ -9,16 +10,12 @@ namespace Wiber.UnitTests.Broker.Jobs;
 public sealed class StartDeadlineTests : IDisposable
 {
     private const int DeadlineSeconds = 10;
+    private const string Missed = "missed its deadline: no worker started the job within 10s";
 
-    private readonly JobBench _bench = new();
+    private JobBench _bench = CreateBench();
     private ModelLeader _leader;
 
-    public StartDeadlineTests()
-    {
-        _bench.Node.Apply(new CreateTopic(ModelWorld.DeadTopic, TopicDefaults.Of(ModelWorld.DeadTopic, partitions: 1)));
-        _bench.Alter(policy => policy with { StartWithinMs = DeadlineSeconds * 1_000 });
-        _leader = new ModelLeader(_bench.Node);
-    }
+    public StartDeadlineTests() => _leader = new ModelLeader(_bench.Node);
 
     private long LetterCount => _bench.Node.Broker.FindTopic(ModelWorld.DeadTopic)!.Partitions[0].MessageCount;
 
@@ -36,7 +33,7 @@ public sealed class StartDeadlineTests : IDisposable
 
         AssertDiesAfter(DeadlineSeconds, "server");
 
-        Assert.Equal("missed its deadline: no worker started the job within 10s", _bench.Find("server").State!.Value.Details.LastError);
+        Assert.Equal($"{Missed}, although one was connected", ErrorOf("server"));
         Assert.Equal(1, LetterCount);
         _bench.Maintain();
         Watch(DeadlineSeconds - 1);
@@ -141,7 +138,104 @@ public sealed class StartDeadlineTests : IDisposable
 
         _bench.ExpireSession();
 
-        AssertDiesAfter(DeadlineSeconds, "b");
+        // Two more ticks have no time, in case a worker is about to take the slot.
+        AssertDiesAfter(DeadlineSeconds + 2, "b");
+        Assert.Equal($"{Missed}, because none was connected", ErrorOf("b"));
+    }
+
+    /// <summary>Every round of the leader finds the queue below its limit, between a result and the next lease.</summary>
+    [Theory]
+    [InlineData(1, 0, 4, 10)]
+    [InlineData(1, 0, 1, 10)]
+    [InlineData(1, 0, 1, 2_000)]
+    [InlineData(0, 5, 4, 10)]
+    [InlineData(0, 5, 1, 400)]
+    [InlineData(0, 100, 4, 400)]
+    [InlineData(2, 5, 4, 2_000)]
+    public void A_queue_that_works_as_fast_as_its_limits_allow_loses_no_job(int maxRunning, int perSecond, int parallel, int commitMs)
+    {
+        _bench.Node.Apply(new LimitQueue(ModelWorld.Queue, maxRunning));
+        _bench.Alter(policy => policy with { Rate = perSecond > 0 ? new(perSecond, 1_000) : default });
+        _leader = new ModelLeader(_bench.Node) { CommitMs = commitMs };
+        StartJobs(200);
+
+        for (int round = 0; round < 4 * DeadlineSeconds; round++)
+        {
+            string[] leased = _bench.Lease(parallel);
+            Assert.NotEmpty(leased);
+            _bench.Acknowledge(leased);
+            _leader.Run(afterMs: 1_000);
+        }
+
+        Assert.Equal(0, _bench.Counts.Dead);
+    }
+
+    [Theory]
+    [InlineData(10, 0)]
+    [InlineData(0, 1_000)]
+    public void A_limit_that_a_slow_worker_does_not_reach_spares_no_job(int maxRunning, int perSecond)
+    {
+        _bench.Node.Apply(new LimitQueue(ModelWorld.Queue, maxRunning));
+        _bench.Alter(policy => policy with { Rate = perSecond > 0 ? new(perSecond, 1_000) : default });
+        _leader = new ModelLeader(_bench.Node) { CommitMs = 10 };
+        StartJobs(100);
+
+        for (int second = 0; second <= DeadlineSeconds; second++)
+        {
+            _bench.Acknowledge(_bench.Lease(max: 1));
+            _leader.Run(afterMs: 1_000);
+        }
+
+        Assert.Equal((DeadlineSeconds + 1, 99 - DeadlineSeconds), (_bench.Counts.Totals.Done, _bench.Counts.Dead));
+    }
+
+    [Fact]
+    public void A_worker_that_joins_while_overdue_jobs_are_ended_gets_only_the_new_job()
+    {
+        Recreate(CreateBench(rowsPerEntry: 1));
+        _leader = new ModelLeader(_bench.Node) { CommitMs = 500 };
+        _bench.ExpireSession();
+        StartJobs(30);
+        Watch(DeadlineSeconds - 1);
+        _leader.Run(afterMs: 1_000, batchesMax: 1);
+        _bench.Join();
+        _bench.Start("new");
+
+        // Ending them takes longer than the deadline, and that time must not count for the new job.
+        while (_bench.Counts.Dead < 30)
+        {
+            Assert.Empty(_bench.Lease(max: 100));
+            _leader.Run(afterMs: 0, batchesMax: 3);
+        }
+
+        Assert.Equal(["new"], _bench.Lease(max: 100));
+        Assert.Equal($"{Missed}, because none was connected", ErrorOf("29"));
+    }
+
+    [Fact]
+    public void On_a_full_disk_overdue_jobs_end_without_letters_and_no_time_counts()
+    {
+        _bench.Start("overdue");
+        Watch(DeadlineSeconds - 1);
+        _leader.Run(afterMs: 1_000, batchesMax: 1);
+        _bench.Start("new");
+
+        _leader.IsAtReserve = true;
+        Watch(30);
+
+        Assert.Equal((JobStatus.Dead, 0), (_bench.Find("overdue").Status, LetterCount));
+        Assert.Equal(["new"], _bench.Lease(max: 100));
+    }
+
+    [Fact]
+    public void An_entry_of_cluster_version_9_keeps_its_error()
+    {
+        Recreate(CreateBench(ClusterVersion.JobConditions));
+        _bench.Start("job");
+
+        AssertDiesAfter(DeadlineSeconds, "job");
+
+        Assert.Equal(Missed, ErrorOf("job"));
     }
 
     [Fact]
@@ -196,6 +290,30 @@ public sealed class StartDeadlineTests : IDisposable
 
         Assert.Equal(entries, _bench.Node.Log.Count);
     }
+
+    private static JobBench CreateBench(int version = ClusterVersion.Newest, int rowsPerEntry = 1_000)
+    {
+        var bench = new JobBench(version, rowsPerEntry);
+        bench.Node.Apply(new CreateTopic(ModelWorld.DeadTopic, TopicDefaults.Of(ModelWorld.DeadTopic, partitions: 1)));
+        bench.Alter(policy => policy with { StartWithinMs = DeadlineSeconds * 1_000 });
+        return bench;
+    }
+
+    private void Recreate(JobBench bench)
+    {
+        _bench.Dispose();
+        (_bench, _leader) = (bench, new ModelLeader(bench.Node));
+    }
+
+    private void StartJobs(int count)
+    {
+        for (int i = 0; i < count; i++)
+        {
+            _bench.Start($"{i}");
+        }
+    }
+
+    private string ErrorOf(string name) => _bench.Find(name).State!.Value.Details.LastError;
 
     private void Watch(int seconds)
     {

@@ -217,7 +217,7 @@ public sealed class SqliteBrokerStoreTests : IDisposable
 
         BrokerStoreException exception = Assert.Throws<BrokerStoreException>(() => Open());
 
-        Assert.Contains("format version 99 is not supported (supported: versions 3 to 11)", exception.Message, StringComparison.Ordinal);
+        Assert.Contains("format version 99 is not supported (supported: versions 3 to 12)", exception.Message, StringComparison.Ordinal);
         Execute("UPDATE meta SET format_version = 3");
         using SqliteBrokerStore kept = Open();
         Assert.NotEqual(LogIndex.Zero, kept.Load().Applied.Index);

@@ -90,7 +90,7 @@ public sealed class SqliteSnapshotTests : IDisposable
 
     [Theory]
     [InlineData("UPDATE meta SET cluster = 'other'", "it belongs to cluster other")]
-    [InlineData("UPDATE meta SET format_version = 99", "it has format version 99, but this version of Wiber supports versions 3 to 11")]
+    [InlineData("UPDATE meta SET format_version = 99", "it has format version 99, but this version of Wiber supports versions 3 to 12")]
     [InlineData("UPDATE meta SET hash = 1", "does not match the expected log position")]
     [InlineData("DROP TABLE meta", "no such table: meta")]
     public void A_copy_that_does_not_belong_here_is_refused(string sql, string problem)

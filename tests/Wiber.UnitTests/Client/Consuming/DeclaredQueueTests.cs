@@ -78,7 +78,9 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
 
         await TestCluster.WaitUntilAsync(async () => (await _admin.GetGroupAsync("absent")).Jobs!.Dead == 1, "the deadline");
         Message letter = Assert.Single((await _admin.FetchAsync("absent.dead", FetchStart.Earliest)).Messages);
-        Assert.StartsWith("missed its deadline", letter.Headers![DeadLetterHeaders.Reason], StringComparison.Ordinal);
+        Assert.Equal(
+            "missed its deadline: no worker started the job within 1s, because none was connected",
+            letter.Headers![DeadLetterHeaders.Reason]);
     }
 
     [Fact]

@@ -18,17 +18,25 @@ internal sealed class ModelLeader
     public ModelLeader(ModelNode node)
     {
         _node = node;
-        _job = new StartDeadlineJob(node.Broker, () => new Term(1), () => new ElapsedTime(_elapsedUs), () => new Timestamp(node.WallUs));
+        _job = new StartDeadlineJob(
+            node.Broker, () => new Term(1), () => IsAtReserve, () => new ElapsedTime(_elapsedUs), () => new Timestamp(node.WallUs));
     }
+
+    public bool IsAtReserve { get; set; }
+
+    /// <summary>The time that each of its batches takes.</summary>
+    public long CommitMs { get; init; }
 
     /// <summary>Receives each applied entry: its command, or null for a letter, and its outcome.</summary>
     public Action<EnforceDeadline?, ApplyOutcome>? Applied { get; init; }
 
+    /// <summary>Called before the time of a commit passes.</summary>
+    public Action? Committing { get; init; }
+
     /// <summary>Lets time pass, and then runs rounds until the job is idle, or until it has applied a number of batches.</summary>
     public void Run(long afterMs, int batchesMax = int.MaxValue)
     {
-        _elapsedUs += afterMs * 1_000;
-        _node.Log.TimestampUs += afterMs * 1_000;
+        Wait(afterMs);
         do
         {
             foreach (ProposalBatch batch in _job.Run(_elapsedUs / 1_000))
@@ -39,9 +47,17 @@ internal sealed class ModelLeader
                 }
 
                 batch.Submit(Apply, resume: () => { });
+                Committing?.Invoke();
+                Wait(CommitMs);
             }
         }
         while (_job.IntervalMs == 0);
+    }
+
+    public void Wait(long ms)
+    {
+        _elapsedUs += ms * 1_000;
+        _node.Log.TimestampUs += ms * 1_000;
     }
 
     private bool Apply(IReadOnlyList<PendingProposal> proposals)
