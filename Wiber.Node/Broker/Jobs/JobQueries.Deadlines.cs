@@ -44,7 +44,7 @@ internal sealed partial class JobQueries
             jobs.Cutoff = cutoff = new CutoffOffsets(tick, [.. ends]);
         }
 
-        return Read(() => Table.Find(queue) is { } group && group.Queue == jobs ? FindOverdue(group, topic, cutoff, max) : null);
+        return Read(() => Table.Find(queue) is { } group && group.Queue == jobs ? CollectOverdue(group, topic, cutoff, max) : null);
     }
 
     /// <summary>A lost worker's jobs fill the running limit only until its session expires.</summary>
@@ -68,7 +68,7 @@ internal sealed partial class JobQueries
             rows.List(JobList.ByDueTime, through: cutoff.Tick.TimeUs).Where(due => IsOld(due.Id)).Select(due => rows.Find(due.Id)!.Value));
     }
 
-    private OverdueJobs? FindOverdue(ConsumerGroup group, string topic, CutoffOffsets cutoff, int max)
+    private OverdueJobs? CollectOverdue(ConsumerGroup group, string topic, CutoffOffsets cutoff, int max)
     {
         JobQueue queue = group.Queue!;
         if (FindRows(queue) is not { } rows)
