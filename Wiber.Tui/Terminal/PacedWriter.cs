@@ -25,6 +25,8 @@ internal sealed class PacedWriter(TextWriter inner, Action drain, TimeProvider t
     /// <summary>Whether a line may be unread although its <see cref="WriteLine"/> has returned. Any thread may call it.</summary>
     public bool HasUnreadLines => _unreadLines > 0;
 
+    public override void Write(char value) => inner.Write(value);
+
     public override void WriteLine(string? value)
     {
         inner.WriteLine(value);

@@ -99,7 +99,8 @@ public sealed class RetirementTests
         await TestCluster.WaitUntilAsync(
             async () =>
             {
-                using HttpResponseMessage response = await http.GetAsync(new Uri(node.ClientUri, $"/v1/topics/{Topic}/messages"));
+                using HttpResponseMessage response =
+                    await http.GetAsync(new Uri(node.ClientUri, $"/v1/topics/{Topic}/messages?consistency=local"));
                 return response.StatusCode == expected;
             },
             $"a read at port {node.Port} to return {expected}");

@@ -90,7 +90,7 @@ function Get-OwnParameter {
 function Read-FromNode {
     [CmdletBinding()]
     param($Node, [string] $Topic)
-    Receive-WiberMessage $Topic -Config $Node.Uri
+    Receive-WiberMessage $Topic -Config $Node.Uri -Consistency Local
 }
 
 # Runs a script in a process of its own, as the one that runs the scenarios was started: by pwsh, or by dotnet where it is a tool of that.

@@ -21,7 +21,7 @@ public sealed class ClusterTokenTests
         var security = TestSecurity.OfNetwork();
         await using TestCluster cluster = await TestCluster.StartAsync(security: security);
         using HttpClient http = cluster.CreateHttpClient();
-        async Task<HttpStatusCode> AskAsync(Uri server, string token, string path = "/v1/topics")
+        async Task<HttpStatusCode> AskAsync(Uri server, string token, string path = "/v1/topics?consistency=local")
         {
             using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(server, path));
             request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", token);
