@@ -113,6 +113,7 @@ $rules = [ordered]@{
     ': wiber request '                                        = { Invoke-Beside 'wiber run prices --group clerks --reply -- ./price' $code }
     ': Receive-WiberMessage prices .*-Wait'                   = { Invoke-Endless { Invoke-WiberRequest prices tea -TimeoutSeconds 60 } }
     ': Receive-WiberMessage orders .*-Wait'                   = { Invoke-Endless { Send-WiberMessage orders tea; $pipeline.Output.Count } }
+    ': Get-Content app.log -Wait'                             = { Invoke-Endless { Get-WiberMessage app -Key app.log -ErrorAction Ignore } }
     ': Receive-WiberMessage a -Wait'                          = { Invoke-Endless { Send-WiberMessage a tea; Get-WiberTopic b* } }
     ': Register-WiberHandler staff '                          = { Invoke-Endless { Send-WiberMessage staff ana; Get-WiberTopic account* } }
     ' -ManualCommit '                                         = { Send-WiberMessage (-split ($code -split 'Receive-WiberMessage')[1])[0] tea; Invoke-Step }
