@@ -124,8 +124,9 @@ internal sealed class CommitGuard : IDisposable
     /// <summary>Returns null unless the command supports -WhatIf and -Confirm.</summary>
     private static CmdletCommonMetadataAttribute? FindMetadata(CommandInfo? command)
     {
-        IEnumerable<Attribute>? attributes =
-            (command as CmdletInfo)?.ImplementingType.GetCustomAttributes<CmdletAttribute>() ?? ScriptOf(command)?.Attributes.AsEnumerable();
+        IEnumerable<Attribute>? attributes = command is CmdletInfo cmdlet
+            ? cmdlet.ImplementingType.GetCustomAttributes<CmdletAttribute>()
+            : ScriptOf(command)?.Attributes;
         return attributes?.OfType<CmdletCommonMetadataAttribute>().FirstOrDefault(each => each.SupportsShouldProcess);
     }
 

@@ -88,7 +88,7 @@ internal static class CommitPlan
             Stage stage = stages[index];
             if (stage.IsDetached)
             {
-                return $"{stage.Name} can end before its work is done";
+                return $"{stage.Name} can end unnoticed before its work is done";
             }
 
             if (stage.StopsEarly && stages.Take(index).FirstOrDefault(each => each.Processes || !each.Streams) is { } stopped)
@@ -114,7 +114,10 @@ internal static class CommitPlan
         var stage = new Stage(isBlock ? "a script block" : name, call, command.IsOuter);
         if (call?.MyCommand is not CmdletInfo cmdlet)
         {
-            return stage with { Streams = FindBody(command, consumer) is { ProcessBlock: not null, EndBlock: null } };
+            // A clean block overwrites $?, the only sign that the end block of a simple function has failed.
+            ScriptBlockAst? body = FindBody(command, consumer);
+            bool hasClean = body?.EndBlock is not null && PSObject.AsPSObject(body).Properties["CleanBlock"]?.Value is not null;
+            return stage with { Streams = body is { ProcessBlock: not null, EndBlock: null }, IsDetached = hasClean && call is null };
         }
 
         if (command.Cmdlet is WiberCommand)
@@ -175,7 +178,7 @@ internal static class CommitPlan
         /// <summary>Whether it stops the commands before it.</summary>
         public bool StopsEarly { get; init; }
 
-        /// <summary>Whether it can end without an error before its work is done.</summary>
+        /// <summary>Whether it can end unnoticed before its work is done.</summary>
         public bool IsDetached { get; init; }
     }
 }

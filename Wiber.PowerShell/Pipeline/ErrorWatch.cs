@@ -88,6 +88,6 @@ internal sealed class ErrorWatch : IDisposable
 
     private static bool IsSilenced(CommandAst call) => call.CommandElements.Zip(call.CommandElements.Skip(1).Append(null)).Any(pair =>
         pair.First is CommandParameterAst parameter && parameter.ParameterName.ToUpperInvariant() is "ERRORACTION" or "EA"
-        && LanguagePrimitives.TryConvertTo(((parameter.Argument ?? pair.Second) as ConstantExpressionAst)?.Value, out ActionPreference? action)
-        && action == ActionPreference.SilentlyContinue);
+        && (parameter.Argument ?? pair.Second) is ConstantExpressionAst constant
+        && LanguagePrimitives.TryConvertTo(constant.Value, out ActionPreference action) && action == ActionPreference.SilentlyContinue);
 }

@@ -61,7 +61,8 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
     {
         ParenExpressionAst inner => IsReadable(inner.Pipeline.GetPureExpression()),
         UnaryExpressionAst { TokenKind: TokenKind.Not or TokenKind.Exclaim } negation => IsReadable(negation.Child),
-        MemberExpressionAst { Member: StringConstantExpressionAst } access and not InvokeMemberExpressionAst => IsReadable(access.Expression),
+        MemberExpressionAst { Member: StringConstantExpressionAst } access and not InvokeMemberExpressionAst =>
+            IsReadable(access.Expression),
         _ => expression is VariableExpressionAst or ConstantExpressionAst,
     };
 
@@ -113,7 +114,8 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
     private bool IsSwitch(CommandParameterAst parameter) => Matches(parameter.ParameterName, name) || IsAlias(parameter);
 
     /// <summary>Excludes programs, as in grep -wi and tar -cf.</summary>
-    private bool IsAlias(CommandParameterAst parameter) => (name, parameter.ParameterName.ToUpperInvariant()) is (WhatIf, "WI") or (Confirm, "CF")
+    private bool IsAlias(CommandParameterAst parameter) =>
+        (name, parameter.ParameterName.ToUpperInvariant()) is (WhatIf, "WI") or (Confirm, "CF")
         && (parameter.Parent as CommandAst)?.GetCommandName() is { } command
         && cmdlet.InvokeCommand.GetCommand(command, CommandTypes.All) is not (null or ApplicationInfo);
 
@@ -154,7 +156,8 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
     /// <summary>Returns null for an expression that could have side effects, or differ between messages.</summary>
     private object? Evaluate(Ast? expression) => expression switch
     {
-        VariableExpressionAst { VariablePath.UserPath: var path } when !Varies(path) => EngineInternals.CurrentSession.PSVariable.GetValue(path),
+        VariableExpressionAst { VariablePath.UserPath: var path } when !Varies(path) =>
+            EngineInternals.CurrentSession.PSVariable.GetValue(path),
         ConstantExpressionAst constant => constant.Value,
         UsingExpressionAst captured => Evaluate(captured.SubExpression),
         ParenExpressionAst inner => Evaluate(inner.Pipeline.GetPureExpression()),

@@ -71,6 +71,7 @@ BeforeDiscovery {
         { Receive-WiberMessage @from | Sort-Object Offset | Select-Object -First 2 | Save-Order }
         { Receive-WiberMessage @from | ForEach-Object { $_; Save-Order $_ } | Select-Object -First 2 }
         { Receive-WiberMessage @from | ForEach-Object -Parallel { } -AsJob }
+        { Receive-WiberMessage @from | & { end { $input | Save-Order } clean { Get-Date } } }
         { Receive-WiberMessage @from | Sort-Object Offset | Save-Guarded -Confirm }
         { Receive-WiberMessage orders -Queue $from.Group | Sort-Object Offset | Save-Order }
         {
