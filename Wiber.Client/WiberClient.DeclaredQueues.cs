@@ -45,8 +45,8 @@ public sealed partial class WiberClient
         CallQueueAsync(HttpMethod.Get, queue, "", policy: null, cancellationToken);
 
     /// <summary>
-    /// Starts a job in a declared queue. With the ID of a job that the queue still has, it returns that job. Concurrent starts
-    /// share a connection and a commit.
+    /// Starts a job in a declared queue. With the ID and payload of a job that the queue still has, it returns that job. With
+    /// another payload, it fails with <see cref="WiberErrorCodes.IdConflict"/>. Concurrent starts share a connection and a commit.
     /// </summary>
     /// <exception cref="WiberApiException">No such queue is declared, or the request was rejected or timed out.</exception>
     public async Task<JobHandle> StartJobAsync(string queue, OutgoingMessage job, CancellationToken cancellationToken = default) =>

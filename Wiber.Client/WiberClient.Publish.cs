@@ -30,7 +30,8 @@ public sealed partial class WiberClient
     /// <returns>One result per message, in the same order.</returns>
     /// <exception cref="WiberApiException">
     /// The messages were rejected or were not acknowledged in time; see <see cref="WiberApiException.MayBeStored"/>. To retry,
-    /// publish all of <see cref="WiberApiException.Unacknowledged"/> in one call.
+    /// publish all of <see cref="WiberApiException.Unacknowledged"/> in one call. After <see cref="WiberErrorCodes.IdConflict"/>,
+    /// the other messages are stored.
     /// </exception>
     /// <exception cref="ArgumentException">
     /// A payload does not match its content type, a field is not valid Unicode, the messages were first sent in different
@@ -78,7 +79,9 @@ public sealed partial class WiberClient
             answer => ReadAnswers(answer.Answer, topic, messages, isEncoded ? body : null),
             cancellationToken).ConfigureAwait(false);
         ReturnBatchWriter(batch);
-        return answers;
+
+        // The conflicts of children are reported after all of their requests.
+        return queue is not { HasParent: true } && IdConflicts.FindError(messages, answers) is { } conflict ? throw conflict : answers;
 
         PublishBody UseJson()
         {
@@ -339,7 +342,14 @@ public sealed partial class WiberClient
             answered => ReadBatchAnswer(answered.Answer),
             cancellationToken).ConfigureAwait(false);
         ReturnBatchWriter(batch);
-        return answer;
+        if (answer.Conflicts?.ToHashSet() is not { } positions)
+        {
+            return answer;
+        }
+
+        PublishAnswer[] results = [.. messages.Select((message, i) =>
+            new PublishAnswer { Topic = topic, Partition = partition, Id = message.Id, PayloadDiffers = positions.Contains(i) })];
+        return IdConflicts.FindError(messages, results) is { } conflict ? throw conflict : answer with { Conflicts = null };
     }
 
     private MessageBatchWriter TakeBatchWriter() => _batchWriters.TryTake(out MessageBatchWriter? used)
@@ -388,7 +398,9 @@ public sealed partial class WiberClient
     /// </summary>
     /// <param name="request">The request.</param>
     /// <param name="cancellationToken">The token to cancel the operation. A write might still take effect.</param>
-    /// <returns>A successful response, which the caller must dispose.</returns>
+    /// <returns>
+    /// A response that the caller must dispose. It is successful, or has the results of an <see cref="WiberErrorCodes.IdConflict"/>.
+    /// </returns>
     /// <exception cref="WiberApiException">The request was rejected, or no node responded in time.</exception>
     public async Task<HttpResponseMessage> RelayAsync(RelayRequest request, CancellationToken cancellationToken = default)
     {
@@ -442,6 +454,13 @@ public sealed partial class WiberClient
     private async Task<HttpResponseMessage> OpenAsync(ApiRequest request, CancellationToken cancellationToken)
     {
         Attempt attempt = await _sender.ExchangeAsync(request, cancellationToken).ConfigureAwait(false);
+        if (attempt.IdConflict is { } problem)
+        {
+            return new HttpResponseMessage(HttpStatusCode.Conflict)
+            {
+                Content = new ByteArrayContent(problem) { Headers = { ContentType = new("application/problem+json") } },
+            };
+        }
 
         // What an attempt without an answer deleted has no answer of its own.
         return attempt.Response ?? (attempt.Outcome == AttemptOutcome.Refused

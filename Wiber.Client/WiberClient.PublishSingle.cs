@@ -29,7 +29,8 @@ public sealed partial class WiberClient
     /// </param>
     /// <exception cref="WiberApiException">
     /// The message was rejected or was not acknowledged in time; see <see cref="WiberApiException.MayBeStored"/>. To retry,
-    /// publish <see cref="WiberApiException.Unacknowledged"/>.
+    /// publish <see cref="WiberApiException.Unacknowledged"/>. An ID that belongs to another payload is an
+    /// <see cref="WiberErrorCodes.IdConflict"/>.
     /// </exception>
     /// <exception cref="ArgumentException">
     /// The payload does not match its content type, a field is not valid Unicode, or the message was first sent to another
@@ -56,9 +57,10 @@ public sealed partial class WiberClient
         if (message.FirstTry is not null || (_options.CorrectTimestamps && IsToCorrect(message)))
         {
             IReadOnlyList<OutgoingMessage> corrected = await CorrectAsync([message], cancellationToken).ConfigureAwait(false);
-            return await SendNumberedAsync(
+            PublishAnswer resent = await SendNumberedAsync(
                 corrected, partition, DescribeSingle(topic, corrected[0], acks, queue, first: null), ReadSingle, cancellationToken)
                 .ConfigureAwait(false);
+            return IdConflicts.Check(message, resent);
         }
 
         long start = _options.Time.NowMs();
@@ -99,21 +101,24 @@ public sealed partial class WiberClient
         if (first?.Attempt.Published is { } published)
         {
             window.Close(identity.Sequence);
-            return published;
+            return IdConflicts.Check(message, published);
         }
 
         // A publish connection accepts only the usual job. The queue's route decides about any other.
         first = queue is not null && first?.Attempt is { Outcome: AttemptOutcome.Refused, Error.Code: not WiberErrorCodes.QueueDeleted }
             ? null
             : first;
-        return await SendOpenAsync(
+        PublishAnswer result = await SendOpenAsync(
             [message], window, identity, DescribeSingle(topic, message, acks, queue, first), ReadSingle, start, cancellationToken)
             .ConfigureAwait(false);
+        return IdConflicts.Check(message, result);
     }
 
     private Func<PublishIdentity, ApiRequest> DescribeSingle(
         string topic, OutgoingMessage message, Acks? acks, QueueRoute? queue, (Uri Node, Attempt Attempt)? first) =>
         identity => ToMessages(topic, acks, queue, identity, PublishBody.Of(message), message.ExpectedOffset) with { First = first };
 
-    private static PublishAnswer ReadSingle(Attempt answer) => Read(answer.Answer, WiberJsonContext.Default.PublishAnswer);
+    private static PublishAnswer ReadSingle(Attempt answer) => answer.IdConflict is null
+        ? Read(answer.Answer, WiberJsonContext.Default.PublishAnswer)
+        : PublishAnswerReader.Read(answer.Answer)[0];
 }

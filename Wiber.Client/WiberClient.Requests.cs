@@ -15,7 +15,7 @@ public sealed partial class WiberClient
     /// <summary>
     /// Publishes a request to a topic and returns the first reply from a worker. The request is an ordinary message: it is
     /// acknowledged first, and then waits for a worker. A retry with the same <see cref="OutgoingMessage.Id"/> returns the reply to
-    /// the stored request.
+    /// the stored request, or fails with <see cref="WiberErrorCodes.IdConflict"/> if its payload differs.
     /// </summary>
     /// <param name="topic">The topic, which is created if it does not exist.</param>
     /// <param name="request">The request.</param>
@@ -50,7 +50,7 @@ public sealed partial class WiberClient
                 new MessageHeader(ReplyHeaders.CorrelationId, correlationId));
             stored = await PublishAsync(topic, sent, Acks.Quorum, cancellationToken: deadline.Token).ConfigureAwait(false);
             bool isRetry = stored.Duplicate && request is not { Id: null, FirstTry: null };
-            ReplyAddress address = (isRetry ? await FindOriginalAddressAsync(request, stored, deadline.Token).ConfigureAwait(false) : null)
+            ReplyAddress address = (isRetry ? await FindOriginalAddressAsync(stored, deadline.Token).ConfigureAwait(false) : null)
                 ?? new ReplyAddress { Topic = ReplyAddress.RepliesTopic, Partition = partition, CorrelationId = correlationId };
 
             // Nodes look for it among what came since, in one partition of many: others' answers are not read.
@@ -90,7 +90,7 @@ public sealed partial class WiberClient
             }
 
             string advice = stored.Duplicate && request.Id is not null
-                ? ", or use a new id: an earlier request has this id, and it had another payload, or it or its reply has expired"
+                ? ", or use a new id: an earlier request has this id, and it or its reply has expired"
                 : "";
             throw new WiberApiException(
                 WiberErrorCodes.NoAnswer, null, $"{problem}; check that a worker is running{advice}", error);
@@ -131,15 +131,16 @@ public sealed partial class WiberClient
         OutgoingMessage sent = answer.WithHeaders(ReplyAddress.FindCorrelation(request)!.Value) with
         {
             Id = $"reply:{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(identity)), 0, 16)}",
+            KeepFirst = true,
         };
         return PublishAsync(address.Topic, sent, Acks.Quorum, address.Partition, cancellationToken);
     }
 
     /// <summary>
-    /// Reads the reply address of the request that a duplicate repeats; null if it is deleted, unreadable or has another payload.
+    /// Reads the reply address of the request that a duplicate repeats; null if it is deleted or unreadable.
     /// The correlation id cannot be derived from the message id, because only its secrecy protects a reply from other tokens.
     /// </summary>
-    private async Task<ReplyAddress?> FindOriginalAddressAsync(OutgoingMessage request, PublishAnswer duplicate, CancellationToken cancellationToken)
+    private async Task<ReplyAddress?> FindOriginalAddressAsync(PublishAnswer duplicate, CancellationToken cancellationToken)
     {
         try
         {
@@ -151,7 +152,6 @@ public sealed partial class WiberClient
                 consistency: ReadConsistency.Linearizable,
                 cancellationToken: cancellationToken).ConfigureAwait(false);
             return page.Messages is [var original] && original.Offset == duplicate.Offset
-                && original.GetStoredPayload().Span.SequenceEqual(request.Payload.Span)
                 && ReplyAddress.Find(original) is { Topic: ReplyAddress.RepliesTopic } address
                     ? address
                     : null;

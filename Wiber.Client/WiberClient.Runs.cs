@@ -21,8 +21,8 @@ public sealed partial class WiberClient
     /// <param name="jobs">The children.</param>
     /// <param name="cancellationToken">The token to cancel the operation. Some jobs might still be stored.</param>
     /// <exception cref="WiberApiException">
-    /// A request was rejected or timed out. Or a child's ID belongs to an earlier child with another payload: the code is then
-    /// <see cref="WiberErrorCodes.RunConflict"/>, and the other children are started.
+    /// A request was rejected or timed out. Or a child's ID belongs to an earlier child with another payload or other headers:
+    /// the code is then <see cref="WiberErrorCodes.RunConflict"/>, and the other children are started.
     /// </exception>
     public Task<IReadOnlyList<JobHandle>> StartChildrenAsync(
         string queue, string parent, IEnumerable<OutgoingMessage> jobs, CancellationToken cancellationToken = default)
@@ -82,14 +82,13 @@ public sealed partial class WiberClient
     {
         ArgumentException.ThrowIfNullOrEmpty(parent.Name, nameof(parent));
         var handles = new List<JobHandle>();
-        var dropped = new DroppedDuplicates();
+        var conflicts = new IdConflicts();
         foreach (List<ChildJob> request in SplitIntoRequests(jobs))
         {
-            PublishAnswer[] results =
-                [.. await PublishJobsAsync(queue, parent, request.ConvertAll(job => job.Message), cancellationToken)
-                    .ConfigureAwait(false)];
+            List<OutgoingMessage> messages = request.ConvertAll(job => job.Message);
+            PublishAnswer[] results = [.. await PublishJobsAsync(queue, parent, messages, cancellationToken).ConfigureAwait(false)];
             await AcceptEarlierJobsAsync(request, results, cancellationToken).ConfigureAwait(false);
-            dropped.Add(results);
+            conflicts.Add(messages, results);
             handles.AddRange(results.Select(result => new JobHandle(this, queue, result)));
         }
 
@@ -99,7 +98,7 @@ public sealed partial class WiberClient
             await GetQueueAsync(queue, cancellationToken).ConfigureAwait(false);
         }
 
-        return dropped.ChildProblem is { } problem
+        return conflicts.ChildProblem is { } problem
             ? throw new WiberApiException(WiberErrorCodes.RunConflict, 409, problem)
             : handles;
     }

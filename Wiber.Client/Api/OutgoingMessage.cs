@@ -30,6 +30,13 @@ public sealed record OutgoingMessage
     public string? Id { get; init; }
 
     /// <summary>
+    /// Gets a value indicating whether an earlier message with this <see cref="Id"/> is kept without an error even if its payload
+    /// differs. By default, the publish then fails with <see cref="WiberErrorCodes.IdConflict"/>.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool KeepFirst { get; init; }
+
+    /// <summary>
     /// Gets a value indicating whether the payload is null rather than empty, in which case <see cref="Payload"/> must be
     /// empty. Kafka clients read this as a tombstone for the key.
     /// </summary>
@@ -274,7 +281,7 @@ public sealed record PublishAnswer
     public bool Cancelled { get; init; }
 
     /// <summary>
-    /// Gets a value indicating whether an existing message has this ID and another payload, so that the new payload is discarded.
+    /// Gets a value indicating whether an existing message has this ID and another payload, so that this one is not stored.
     /// The order of JSON properties is ignored. It is false if that message was removed, or if the token may not read the topic.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
@@ -327,6 +334,11 @@ public sealed record BatchPublishAnswer
 
     /// <summary>Gets the time at which the leader accepted the batch, in UTC.</summary>
     public DateTimeOffset? Timestamp { get; init; }
+
+    /// <summary>The positions of the messages whose ID belongs to another payload, or null.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal IReadOnlyList<int>? Conflicts { get; init; }
 }
 
 /// <summary>Determines how a payload is represented in JSON, based on its content type.</summary>

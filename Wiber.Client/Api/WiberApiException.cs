@@ -59,6 +59,12 @@ public sealed class WiberApiException : Exception
     /// </summary>
     public IReadOnlyList<OutgoingMessage> Unacknowledged { get; private set; } = [];
 
+    /// <summary>
+    /// Gets the result of each message after <see cref="WiberErrorCodes.IdConflict"/>, and is otherwise empty. The messages without
+    /// <see cref="PublishAnswer.PayloadDiffers"/> are stored.
+    /// </summary>
+    public IReadOnlyList<PublishAnswer> Results { get; internal init; } = [];
+
     /// <summary>Notes what a publish was of, so that its caller can send it again.</summary>
     /// <param name="messages">What was sent.</param>
     /// <param name="identity">How it was numbered.</param>
@@ -151,6 +157,12 @@ public static class WiberErrorCodes
 
     /// <summary>The key does not have the <see cref="OutgoingMessage.ExpectedOffset"/>. No attempt has stored the message.</summary>
     public const string ConditionFailed = "condition_failed";
+
+    /// <summary>
+    /// An ID belongs to an earlier message with another payload. The other messages of the call are stored; see
+    /// <see cref="WiberApiException.Results"/> and <see cref="OutgoingMessage.KeepFirst"/>.
+    /// </summary>
+    public const string IdConflict = "id_conflict";
 
     /// <summary>The node is overloaded.</summary>
     public const string Overloaded = "overloaded";

@@ -6,7 +6,8 @@ namespace Wiber.Client.Importing;
 
 /// <summary>
 /// Parses a stream into one message per line and queues them in a <see cref="MessageBatcher{TState}"/>. A chunk of lines is
-/// stored or rejected as a whole. The first line that is invalid or is not acknowledged ends the import.
+/// stored or rejected as a whole. The first line that is invalid or is not acknowledged ends the import. An ID conflict
+/// is reported at the end, because the import could otherwise never get past it.
 /// </summary>
 /// <param name="publish">Sends one request.</param>
 /// <param name="format">What a line is.</param>
@@ -16,6 +17,7 @@ internal sealed class LineSender(
     ILineFormat format,
     Func<IReadOnlyList<PublishAnswer>, Task> acknowledged)
 {
+    private readonly IdConflicts _conflicts = new();
     private PublishTally _tally;
 
     /// <summary>The number of messages that were acknowledged so far.</summary>
@@ -23,6 +25,9 @@ internal sealed class LineSender(
 
     /// <summary>Decides which chunks share a request.</summary>
     public ChunkJoiner Joiner { get; init; } = new(hasPartition: false);
+
+    /// <summary>Whether the lines are jobs with a parent.</summary>
+    public bool HasParent { get; init; }
 
     /// <summary>Sends to the end of the input.</summary>
     /// <exception cref="MessageImportException">A line was not acknowledged; the message says which.</exception>
@@ -78,6 +83,11 @@ internal sealed class LineSender(
             await batcher.DisposeAsync().ConfigureAwait(false);
         }
 
+        if ((HasParent ? _conflicts.ChildProblem : _conflicts.Problem) is { } problem)
+        {
+            throw new MessageImportException($"{problem} (all lines: {_tally.Breakdown})");
+        }
+
         async ValueTask ReportOrStopReadingAsync(BatchResult<LineChunk> result)
         {
             try
@@ -115,7 +125,17 @@ internal sealed class LineSender(
         IReadOnlyList<OutgoingMessage> messages, CancellationToken token)
     {
         long start = Stopwatch.GetTimestamp();
-        IReadOnlyList<PublishAnswer> answers = await publish(messages, token).ConfigureAwait(false);
+        IReadOnlyList<PublishAnswer> answers;
+        try
+        {
+            answers = await publish(messages, token).ConfigureAwait(false);
+        }
+        catch (WiberApiException error) when (error.Results.Count > 0)
+        {
+            answers = error.Results;
+        }
+
+        _conflicts.Add(messages, answers);
         Joiner.NoteResponse(answers as PublishSummary, Stopwatch.GetElapsedTime(start));
         return answers;
     }

@@ -74,7 +74,9 @@ public sealed class MessageImport(string topic)
     /// </param>
     /// <param name="acknowledged">Called with the results of each batch, in order.</param>
     /// <param name="cancellationToken">Stops the import. The batch in flight may still be stored.</param>
-    /// <exception cref="MessageImportException">A line is invalid or was not acknowledged.</exception>
+    /// <exception cref="MessageImportException">
+    /// A line is invalid or was not acknowledged. Or an ID belongs to another payload; all other lines are then stored.
+    /// </exception>
     public Task PublishLinesAsync(
         WiberClient client,
         Stream input,
@@ -93,6 +95,7 @@ public sealed class MessageImport(string topic)
             acknowledged)
         {
             Joiner = new ChunkJoiner(hasPartition: Partition is not null) { DurationMax = client.TransferDuration },
+            HasParent = Parent is not null,
         };
         return sender.SendAsync(input, new LineChunkOptions { Linger = Linger }, cancellationToken);
     }

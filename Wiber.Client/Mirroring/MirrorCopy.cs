@@ -63,6 +63,7 @@ internal static class MirrorCopy
             Timestamp = message.ClientTimestamp ?? message.Timestamp,
             Clock = message.GetClock(),
             IsCopy = true,
+            KeepFirst = true,
         };
     }
 

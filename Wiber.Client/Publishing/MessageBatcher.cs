@@ -14,7 +14,7 @@ namespace Wiber.Client.Publishing;
 /// <remarks>
 /// Only one request is in flight, because nodes store a producer's requests in the order of their arrival: a retry would be
 /// overtaken. If a request is rejected because of its content, its items are resent one by one, so that only the invalid ones
-/// fail.
+/// fail. After an ID conflict, too, each item is reported by itself.
 /// </remarks>
 /// <typeparam name="TState">The caller's value for an item, which is returned with the item's result.</typeparam>
 public sealed class MessageBatcher<TState> : IAsyncDisposable
@@ -224,8 +224,13 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
             _stop.Token.ThrowIfCancellationRequested();
             long sentAt = Stopwatch.GetTimestamp();
             IReadOnlyList<PublishAnswer> results = await _publish(messages, _stop.Token).ConfigureAwait(false);
-            result = new BatchResult<TState>(states, HidesRetries ? PublishTally.HideRetries(messages, results) : results, null);
+            result = Succeed(states, messages, results);
             _sizer?.NoteTransfer(request.Sum(item => item.Size), Stopwatch.GetElapsedTime(sentAt));
+        }
+        catch (WiberApiException error) when (request.Count > 1 && error.Results.Count == messages.Count)
+        {
+            await ReportEachAsync(request, [.. error.Results]).ConfigureAwait(false);
+            return;
         }
         catch (Exception error)
             when (request.Count > 1
@@ -246,6 +251,23 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
 
         await _report(result).ConfigureAwait(false);
     }
+
+    private async Task ReportEachAsync(List<Item> request, PublishAnswer[] results)
+    {
+        int next = 0;
+        foreach (Item item in request)
+        {
+            PublishAnswer[] own = results[next..(next + item.Messages.Count)];
+            next += own.Length;
+            BatchResult<TState> result = IdConflicts.FindError(item.Messages, own) is { } conflict
+                ? new BatchResult<TState>([item.State], [], conflict)
+                : Succeed([item.State], item.Messages, own);
+            await _report(result).ConfigureAwait(false);
+        }
+    }
+
+    private BatchResult<TState> Succeed(TState[] states, IReadOnlyList<OutgoingMessage> messages, IReadOnlyList<PublishAnswer> results) =>
+        new(states, HidesRetries ? PublishTally.HideRetries(messages, results) : results, null);
 
     /// <summary>Messages that stay together, or a flush.</summary>
     private readonly record struct Item(

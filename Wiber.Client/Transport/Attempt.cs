@@ -18,6 +18,12 @@ internal sealed record Attempt(AttemptOutcome Outcome)
     /// <summary>Null if there was no HTTP response.</summary>
     public ResponseOrigin? Origin { get; init; }
 
+    /// <summary>
+    /// The problem details of an ID conflict, whose results are in <see cref="Answer"/>; or null. Each message decides whether it is
+    /// an error.
+    /// </summary>
+    public byte[]? IdConflict { get; init; }
+
     /// <summary>The headers that came with <see cref="Answer"/>.</summary>
     public HttpResponseHeaders? Headers { get; init; }
 

@@ -1,6 +1,8 @@
 using System.Net;
 using System.Security.Authentication;
+using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Wiber.Client.Api;
 
 namespace Wiber.Client.Transport;
@@ -89,6 +91,11 @@ internal static class NodeResponse
 
         int status = (int)response.StatusCode;
         Problem problem = ReadProblem(body);
+        if (problem.Code == WiberErrorCodes.IdConflict && JsonNode.Parse(body)?["results"] is JsonArray results)
+        {
+            return new Attempt(AttemptOutcome.Answered) { Answer = Encoding.UTF8.GetBytes(results.ToJsonString()), IdConflict = body };
+        }
+
         if (LeaderOf(response, problem, node) is { } leader)
         {
             return new Attempt(AttemptOutcome.Redirected) { Leader = leader };

@@ -125,6 +125,8 @@ internal static class FailureCatalog
         [WiberErrorCodes.UnknownSchedule] = new("UnknownSchedule", ErrorCategory.ObjectNotFound, "Run Get-WiberSchedule to list the schedules."),
         [WiberErrorCodes.UnknownJob] = new(
             "UnknownJob", ErrorCategory.ObjectNotFound, "Run Get-WiberJob to find the ID.", EndsPipeline: true),
+        [WiberErrorCodes.IdConflict] = new(
+            "IdConflict", ErrorCategory.ResourceExists, "Give each payload its own -Id, or add -KeepFirst.", EndsPipeline: false),
         [WiberErrorCodes.RunConflict] = new(
             "RunConflict", ErrorCategory.InvalidOperation, "Run Get-WiberJob -Run to list its jobs.", EndsPipeline: true),
         [WiberErrorCodes.ScheduleExists] = new("ScheduleExists", ErrorCategory.ResourceExists, "Use -Force to replace the schedule."),

@@ -54,6 +54,8 @@ public sealed class StartWiberJobCommand : ClusterCommand
     private const int PreviewCharsMax = 60;
     private const string TimeIsPast = "-At is in the past, so the job is due now. A time without a date means today.";
 
+    private static readonly Failure UnusableId = new("IdConflict", ErrorCategory.ResourceExists, "Start the job with a new ID.");
+
     private static readonly TimeSpan PastTolerance = TimeSpan.FromMinutes(1);
 
     private static readonly string[] PartParameters = [nameof(Id), nameof(Key), nameof(Delay), nameof(At)];
@@ -62,6 +64,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
     private static readonly TimeSpan WriteInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly DroppedDuplicates _dropped = new();
+    private readonly IdConflicts _conflicts = new();
     private MessageArguments _given = MessageArguments.None;
     private MessageTemplate? _template;
     private ParentJob? _parent;
@@ -85,16 +88,21 @@ public sealed class StartWiberJobCommand : ClusterCommand
 
     /// <summary>
     /// Specifies the job's ID, as a string or a script block such as { $_.Number }. If the queue still has a job with this ID, that job
-    /// is returned instead, with a warning if its payload differs. It keeps its due time.
+    /// is returned instead, and keeps its due time. If its payload differs, the error IdConflict occurs.
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNullOrEmpty]
     public object? Id { get; set; }
 
+    /// <summary>If an ID belongs to an earlier job with another payload, keeps that job without an error.</summary>
+    [Parameter]
+    public SwitchParameter KeepFirst { get; set; }
+
     /// <summary>Specifies the key, as a string or a script block. Jobs with the same key run one at a time, in order.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
+    [Alias("K", "Ke")] // -KeepFirst would make these abbreviations ambiguous.
     public object? Key { get; set; }
 
     /// <summary>Delays the job by up to 366 days. Specify a duration such as 90s, 10m or 7d, or a script block.</summary>
@@ -200,14 +208,9 @@ public sealed class StartWiberJobCommand : ClusterCommand
             }
         }
 
-        if (_parent is not null && _dropped.ChildProblem is { } conflict)
+        if (_conflicts.ChildProblem is { } conflict)
         {
             throw new WiberApiException(WiberErrorCodes.RunConflict, 409, conflict);
-        }
-
-        if (_dropped.Warning is { } warning)
-        {
-            WriteWarning($"{warning}. Start the job again with a new ID.");
         }
 
         if (_dropped.Problem is { } problem)
@@ -289,7 +292,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
             OutgoingMessage? job = _template!.CreateJob(InputObject, _given);
             _hasJob |= job is not null;
             AdviseOnce(job?.DeliverAt < DateTimeOffset.UtcNow - PastTolerance ? TimeIsPast : null);
-            return job;
+            return job is not null && KeepFirst ? job with { KeepFirst = true } : job;
         }
         catch (CommandException rejection)
         {
@@ -337,17 +340,29 @@ public sealed class StartWiberJobCommand : ClusterCommand
     {
         WiberClient client = Connect().Client;
         var started = new List<JobRange>();
+        var duplicates = new HashSet<(int, long?)>();
         WiberApiException? checkedError = null;
         while (lane.TryTake(out SendOutcome outcome))
         {
             if (outcome.Answer is { } result)
             {
                 _dropped.Add(result);
+                if (result.PayloadDiffers && !KeepFirst)
+                {
+                    _conflicts.Add(result.Id);
+                }
+
+                // The queue may have forgotten a new job or a repeated child that is done.
+                if (result.Duplicate && _parent is null)
+                {
+                    duplicates.Add((result.Partition, result.Offset));
+                }
+
                 started.Add(new JobHandle(client, Queue, result).ToRange());
             }
             else
             {
-                if (outcome.Error is WiberApiException { IsOfRequestItself: false } error && error != checkedError)
+                if (outcome.Error is WiberApiException { IsOfRequestItself: false, Results: [] } error && error != checkedError)
                 {
                     // One error for the queue, instead of one for each input.
                     checkedError = error;
@@ -363,9 +378,11 @@ public sealed class StartWiberJobCommand : ClusterCommand
         string[] names = [.. jobs.Select(JobNames.Of)];
         foreach (QueueJob job in jobs)
         {
-            if (WiberJob.StateOf(job) == WiberJobState.Unknown)
+            if (WiberJob.StateOf(job) == WiberJobState.Unknown && duplicates.Contains((job.Partition, job.Offset)))
             {
-                WarnOnce(nameof(WiberJobState.Unknown), "An ID belongs to a message that the queue will not run. Start the job with a new ID.");
+                Guard(job.Id, () => throw new CommandException(
+                    UnusableId, $"an ID belongs to the message {JobNames.HandleOf(job.ToRange())}, which the queue will not run", job.Id));
+                continue;
             }
 
             WriteObject(new WiberJob(job, lane.Cluster) { IsNewChild = _parent is not null, ListedNames = names });

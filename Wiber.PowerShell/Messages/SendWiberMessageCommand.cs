@@ -4,7 +4,6 @@ using System.Management.Automation.Runspaces;
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Publishing;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -26,8 +25,7 @@ namespace Wiber.PowerShell.Messages;
 /// ClientTimestamp and Topic are applied to the message. This lets you send the rows of a CSV file, including messages that Export-Csv
 /// saved. An object with further properties is rejected; send it with -Payload { $_ }.
 /// A received message is sent with the changes that the pipeline made to it. A changed or delayed copy gets a new ID. An unchanged
-/// copy keeps its ID, so copying it again stores nothing, and a warning counts the duplicates. A generated ID gets
-/// a suffix that makes it unique. The Config property selects the cluster only for objects from this module.
+/// copy keeps its ID, so copying it again stores nothing. A generated ID gets a suffix that makes it unique. The Config property selects the cluster only for objects from this module.
 ///
 /// To set a different key, ID, payload or other field for each message, pass a script block, in which $_ is the pipeline object.
 /// If it returns no value, the message is rejected. So is a constant -Key, -Id, -Sender or -Recipient that names a property of the object.
@@ -39,7 +37,7 @@ namespace Wiber.PowerShell.Messages;
 /// terminating error reports how many messages were stored. If another command in the pipeline fails, the messages already passed to this
 /// cmdlet are still sent. Ctrl+C does not wait for messages in flight, which may or may not be stored.
 /// If an ID belongs to a cancelled job, the error JobCancelled occurs after the other messages are sent.
-/// If it belongs to a message with another payload, the new message is discarded with a warning.
+/// If it belongs to a message with another payload, the new message is rejected with the error IdConflict.
 /// </remarks>
 /// <example>
 /// <code>Send-WiberMessage chat "hello" -Sender ana -PassThru</code>
@@ -103,7 +101,6 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     private static readonly TimeSpan SlowPace = TimeSpan.FromMilliseconds(50);
 
     private readonly Dictionary<(string Cluster, string Topic), bool> _isWanted = [];
-    private readonly IdCollisions _ids = new();
     private readonly DroppedDuplicates _dropped = new();
     private SendLanes? _lanes;
     private MessageArguments _given = MessageArguments.None;
@@ -112,7 +109,6 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     private bool _isPayloadGiven;
     private long _lastInput;
     private long _count;
-    private long _collisionCount;
 
     /// <summary>Specifies the topic, which is created if it does not exist. A script block selects a topic for each object.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
@@ -140,6 +136,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(KeyCompleter))]
+    [Alias("K", "Ke")] // -KeepFirst would make these abbreviations ambiguous.
     public object? Key { get; set; }
 
     /// <summary>
@@ -149,6 +146,10 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
     public object? Id { get; set; }
+
+    /// <summary>If an ID belongs to an earlier message with another payload, keeps that message without an error.</summary>
+    [Parameter]
+    public SwitchParameter KeepFirst { get; set; }
 
     /// <summary>Specifies the sender name, as a string or a script block.</summary>
     [Parameter]
@@ -261,14 +262,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
             return;
         }
 
-        if (message.Id is { } id && _given.TryGet(nameof(Id), out _) && _ids.Add(lane.Cluster, Topic, id, message.Payload.Span))
-        {
-            _collisionCount++;
-            WarnOnce(
-                nameof(IdCollisions),
-                $"Different payloads have the ID \"{TerminalText.Escape(id)}\". All but the first are discarded as duplicates. "
-                + "Check that -Id returns a unique value for each object.");
-        }
+        message = KeepFirst ? message with { KeepFirst = true } : message;
 
         // With a backlog, the link is slower than the input, and would be idle after a flush.
         bool hasBacklog = lane.NoteQueued() > 1;
@@ -295,22 +289,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
             Deliver(lane);
         }
 
-        PublishTally tally = _lanes.Tally;
-        Detail(tally.ToString());
-
-        // With -Id, the user asked for deduplication.
-        if (tally.Duplicates > 0 && !_given.TryGet(nameof(Id), out _))
-        {
-            WriteWarning(
-                $"{tally}. A duplicate has the ID of an earlier message, even if its content differs, or was resent after a failover. To "
-                + "store another copy, add -Id { New-Guid }.");
-        }
-        else if (_dropped.DifferentCount > _collisionCount)
-        {
-            // Collisions within the input already have a warning.
-            Advise($"{_dropped.Warning}. Publish again with a new ID.");
-        }
-
+        Detail(_lanes.Tally.ToString());
         if (_dropped.Problem is { } problem)
         {
             Tell(new CommandException(JobCancelled, problem), JobCancelled, Topic);

@@ -18,15 +18,15 @@ internal static class QueueStartVerb
     {
         var verb = new Verb("start", "Start a job, or one job for each line of standard input.", """
             Prints one handle per job, or in a terminal the ID that you gave it. wiber jobs accepts both. With --json, prints the results
-            of wiber send. A delayed job is postponed until it is due. If a job already has the ID, it keeps its payload and its time.
+            of wiber send. A delayed job is postponed until it is due. If a job already has the ID and payload, it keeps its time.
+            With another payload, the command starts the other jobs, and exits with 1.
             Blank lines are skipped. For a PowerShell handler to receive JSON as an object, add --content-type application/json.
 
             With --wait, prints the jobs' output instead, in input order except for jobs that are retried. It exits with 1 if a job does
             not succeed, or if its kept output is missing or truncated. Ctrl+C ends only the wait.
 
             With --parent or --after, the jobs join the run of another job. Each is identified by the parent and its ID, or else
-            its position, so a parent that runs again starts no job twice. If such a job exists with another payload, the command
-            starts the other jobs, and exits with 1.
+            its position, so a parent that runs again starts no job twice. Such a job must also have the same headers.
 
             Examples:
               wiber queue start reports ana
@@ -53,7 +53,7 @@ internal static class QueueStartVerb
         };
         verb.Arguments.Add(send.Text);
         Array.ForEach<Option>(
-            [wait, send.File, send.Ndjson, send.Id, send.Key, send.ContentType, send.Delay, send.At, parent, after],
+            [wait, send.File, send.Ndjson, send.Id, send.KeepFirst, send.Key, send.ContentType, send.Delay, send.At, parent, after],
             verb.Options.Add);
         send.AddRules(verb);
         verb.Validators.Add(result =>
@@ -90,7 +90,9 @@ internal static class QueueStartVerb
         await PublishAsync(context, client, queue, parent, send, async results =>
         {
             dropped.Add(results);
-            ignored ??= await FindIgnoredAsync(client, name, results, context.CancellationToken);
+
+            // The queue may have forgotten a repeated child that is done.
+            ignored ??= parent is null ? await FindIgnoredAsync(client, name, results, context.CancellationToken) : null;
             foreach (PublishAnswer result in results)
             {
                 JobRange job = new JobHandle(client, name, result).ToRange();
@@ -110,15 +112,14 @@ internal static class QueueStartVerb
         });
         if (ignored is not null)
         {
-            context.Error.WriteLine(
-                $"warning: an ID belongs to the message {JobNames.HandleOf(ignored.ToRange())}, which the queue will not run; "
+            throw new CommandException(
+                ExitCode.Failed,
+                $"an ID belongs to the message {JobNames.HandleOf(ignored.ToRange())}, which the queue will not run; "
                 + "start the job with a new ID");
         }
 
         bool hasFailed = waits && !await WaitAsync(context, client, queue, jobs);
-        int exitCode = parent is not null && dropped.ChildProblem is { } conflict
-            ? throw new CommandException(ExitCode.Failed, conflict)
-            : SendVerb.Finish(context, dropped);
+        int exitCode = SendVerb.Finish(dropped);
         return hasFailed ? ExitCode.Failed : exitCode;
     }
 
@@ -138,7 +139,10 @@ internal static class QueueStartVerb
         };
         if (await SendVerb.ReadSingleAsync(context, send, import) is { } single)
         {
-            await acknowledged(await client.PublishJobsAsync(queue.Queue, parent, [single], context.CancellationToken));
+            IReadOnlyList<JobHandle> started = parent is null
+                ? await client.StartJobsAsync(queue.Queue, [single], context.CancellationToken)
+                : await client.StartInRunAsync(queue.Queue, parent, [new ChildJob(single)], context.CancellationToken);
+            await acknowledged([started[0].Published]);
             return;
         }
 

@@ -36,6 +36,11 @@ internal sealed class SendOptions
         HelpName = "ID",
     };
 
+    public Option<bool> KeepFirst { get; } = new("--keep-first")
+    {
+        Description = "If an ID belongs to an earlier message with another payload, keep that message without an error.",
+    };
+
     public Option<string?> Key { get; } = new("--key", "-k") { Description = "The message's key.", HelpName = "KEY" };
 
     public Option<ReadOnlyMemory<byte>?> KeyBytes { get; } = KeyBytesOption.Create("A binary message key, in base64.");
@@ -116,7 +121,10 @@ internal sealed class SendOptions
         verb.Arguments.Add(Topic);
         verb.Arguments.Add(Text);
         Option[] options =
-            [File, Null, Ndjson, Id, Key, KeyBytes, Sender, Recipient, ContentType, Headers, Delay, At, ExpectedOffset, Partition, Acks];
+        [
+            File, Null, Ndjson, Id, KeepFirst, Key, KeyBytes, Sender, Recipient, ContentType, Headers, Delay, At, ExpectedOffset, Partition,
+            Acks,
+        ];
         foreach (Option option in options)
         {
             verb.Options.Add(option);
@@ -175,6 +183,7 @@ internal sealed class SendOptions
     {
         Payload = ReadOnlyMemory<byte>.Empty,
         Id = arguments.GetValue(Id),
+        KeepFirst = arguments.GetValue(KeepFirst),
         Key = arguments.GetValue(Key),
         KeyBytes = arguments.GetValue(KeyBytes),
         Sender = arguments.GetValue(Sender),

@@ -26,7 +26,7 @@ internal static class SendVerb
 
             With --json, prints one line per message: {"topic", "partition", "offset", "id", "duplicate", "timestamp"}, plus
             "deliverAt" for a delayed message. If an ID belongs to a cancelled job, the line has "cancelled", and the exit code is 1.
-            If it belongs to a message with another payload, the line has "payloadDiffers", and the command prints a warning.
+            If it belongs to a message with another payload, the other messages are stored, and the exit code is 1.
 
             Examples:
               wiber send chat "hello" --sender alice
@@ -96,7 +96,7 @@ internal static class SendVerb
         Print(context, result);
         var dropped = new DroppedDuplicates();
         dropped.Add(result);
-        return Finish(context, dropped);
+        return Finish(dropped);
     }
 
     private static async Task<int> SendLinesAsync(CommandContext context, WiberClient client, MessageImport import, bool isJson)
@@ -154,20 +154,12 @@ internal static class SendVerb
             context.Error.WriteLine($"{tally} in {seconds:0.0} s ({count / seconds:0}/s){where}");
         }
 
-        return Finish(context, dropped);
+        return Finish(dropped);
     }
 
-    /// <summary>Reports the duplicates that were dropped, and returns the exit code.</summary>
-    public static int Finish(CommandContext context, DroppedDuplicates dropped)
-    {
-        const string Remedy = "publish again with a new ID";
-        if (dropped.Warning is { } warning)
-        {
-            context.Error.WriteLine($"wiber: warning: {warning}; {Remedy}");
-        }
-
-        return dropped.Problem is { } problem ? throw new CommandException(ExitCode.Failed, $"{problem}; {Remedy}") : ExitCode.Done;
-    }
+    /// <summary>Reports the duplicates of cancelled jobs, and returns the exit code.</summary>
+    public static int Finish(DroppedDuplicates dropped) =>
+        dropped.Problem is { } problem ? throw new CommandException(ExitCode.Failed, $"{problem}; publish again with a new ID") : ExitCode.Done;
 
     private static void Print(CommandContext context, PublishAnswer answer) => context.Output.WriteLine(
         context.IsJson ? JsonLine.Of(answer) : MessageLine.Of(answer, context.Streams.IsOutputTerminal));

@@ -19,7 +19,7 @@ public interface IJobStarter
     /// <param name="delay">How long the job waits before it can run, or null.</param>
     /// <param name="cancellationToken">The token to cancel the operation. The job might still be stored.</param>
     /// <exception cref="WiberApiException">
-    /// No such queue is declared, or the job was rejected or not acknowledged in time.
+    /// No such queue is declared, the job was rejected or not acknowledged in time, or its ID belongs to another payload.
     /// </exception>
     public Task<JobHandle> StartAsync<T>(
         string queue,
@@ -28,6 +28,16 @@ public interface IJobStarter
         string? id = null,
         TimeSpan? delay = null,
         CancellationToken cancellationToken = default);
+
+    /// <summary>Starts a job with further settings, such as <see cref="TopicMessage{T}.KeepFirst"/>.</summary>
+    /// <typeparam name="T">The job type.</typeparam>
+    /// <param name="queue">The queue name.</param>
+    /// <param name="job">The payload and its settings.</param>
+    /// <param name="cancellationToken">The token to cancel the operation. The job might still be stored.</param>
+    /// <exception cref="WiberApiException">As for <see cref="StartAsync"/>.</exception>
+    /// <exception cref="NotSupportedException">The implementation does not have this method.</exception>
+    public Task<JobHandle> StartMessageAsync<T>(string queue, TopicMessage<T> job, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"implement IJobStarter.StartMessageAsync in {GetType().Name}");
 
     /// <summary>
     /// Starts any number of jobs in the run of a parent, like <see cref="WiberClient.StartChildrenAsync"/>. A child of an earlier

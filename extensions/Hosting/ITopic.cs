@@ -14,7 +14,9 @@ public interface ITopic<T>
     /// <param name="key">The message key, or null. Messages with the same key keep their order.</param>
     /// <param name="id">The deduplication ID: messages with the same ID are stored once. If null, the node assigns one.</param>
     /// <param name="cancellationToken">The token to cancel the operation. The message might still be stored.</param>
-    /// <exception cref="WiberApiException">The message was rejected or was not acknowledged in time.</exception>
+    /// <exception cref="WiberApiException">
+    /// The message was rejected or was not acknowledged in time, or its ID belongs to another payload.
+    /// </exception>
     public Task<PublishAnswer> PublishAsync(
         T message, string? key = null, string? id = null, CancellationToken cancellationToken = default);
 

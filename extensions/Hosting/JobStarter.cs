@@ -27,9 +27,19 @@ public sealed class JobStarter : IJobStarter
         string? key = null,
         string? id = null,
         TimeSpan? delay = null,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default) =>
+        StartMessageAsync(queue, new TopicMessage<T>(job) { Key = key, Id = id, Delay = delay }, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<JobHandle> StartMessageAsync<T>(string queue, TopicMessage<T> job, CancellationToken cancellationToken = default)
     {
-        OutgoingMessage message = JobPayload.Write(new TopicMessage<T>(job) { Key = key, Id = id, Delay = delay }, _types.JsonOf<T>());
+        ArgumentNullException.ThrowIfNull(job);
+        if (job.IsTombstone)
+        {
+            throw new ArgumentException("a job cannot be a tombstone; specify a value", nameof(job));
+        }
+
+        OutgoingMessage message = JobPayload.Write(job, _types.JsonOf<T>());
         return CallAsync(queue, () => _client.StartJobAsync(queue, message, cancellationToken), cancellationToken);
     }
 

@@ -24,6 +24,9 @@ public sealed record TopicMessage<T>
     /// <inheritdoc cref="OutgoingMessage.Id"/>
     public string? Id { get; init; }
 
+    /// <inheritdoc cref="OutgoingMessage.KeepFirst"/>
+    public bool KeepFirst { get; init; }
+
     /// <inheritdoc cref="OutgoingMessage.Headers"/>
     public IReadOnlyDictionary<string, string>? Headers { get; init; }
 
@@ -39,7 +42,7 @@ public sealed record TopicMessage<T>
 
     /// <summary>Whether the arguments of <see cref="ITopic{T}.PublishAsync"/> can express the whole message.</summary>
     internal bool IsPlain =>
-        this is { IsTombstone: false, Headers: null or { Count: 0 }, Delay: null, DeliverAt: null, ExpectedOffset: null };
+        this is { IsTombstone: false, KeepFirst: false, Headers: null or { Count: 0 }, Delay: null, DeliverAt: null, ExpectedOffset: null };
 
     /// <summary>Creates a message with a null payload, which deletes its key from a compacted topic.</summary>
     public static TopicMessage<T> Tombstone(string key)
@@ -55,6 +58,7 @@ public sealed record TopicMessage<T>
         IsPayloadNull = IsTombstone,
         Key = Key,
         Id = Id,
+        KeepFirst = KeepFirst,
         Headers = Headers,
         Delay = Delay,
         DeliverAt = DeliverAt,

@@ -10,8 +10,9 @@ namespace Wiber.Client.Testing;
 
 /// <summary>
 /// Records jobs for a unit test, and does not run them. As in a cluster, a repeated ID or a repeated attempt of a parent starts
-/// no job twice, and a child that repeats another payload's ID is a <see cref="WiberErrorCodes.RunConflict"/>. A returned handle
-/// has only its <see cref="JobHandle.Published"/>. The methods are thread-safe.
+/// no job twice, and an ID that belongs to another payload is an <see cref="WiberErrorCodes.IdConflict"/>, or for a child a
+/// <see cref="WiberErrorCodes.RunConflict"/>. A returned handle has only its <see cref="JobHandle.Published"/>.
+/// The methods are thread-safe.
 /// </summary>
 public sealed class FakeJobStarter : IJobStarter
 {
@@ -47,7 +48,18 @@ public sealed class FakeJobStarter : IJobStarter
         string? id = null,
         TimeSpan? delay = null,
         CancellationToken cancellationToken = default) =>
-        Task.FromResult(Record(queue, job, key, id, delay, parent: null));
+        StartMessageAsync(queue, new TopicMessage<T>(job) { Key = key, Id = id, Delay = delay }, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<JobHandle> StartMessageAsync<T>(string queue, TopicMessage<T> job, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(job);
+        TimeSpan? delay = job.Delay ?? (job.DeliverAt - DateTimeOffset.UtcNow);
+        JobHandle started = Record(queue, job.Value, job.Key, job.Id, delay, parent: null);
+        return IdConflicts.FindError([new() { Payload = default, KeepFirst = job.KeepFirst }], [started.Published]) is { } conflict
+            ? Task.FromException<JobHandle>(conflict)
+            : Task.FromResult(started);
+    }
 
     /// <inheritdoc/>
     public Task<IReadOnlyList<JobHandle>> StartChildrenAsync<T>(
@@ -104,9 +116,13 @@ public sealed class FakeJobStarter : IJobStarter
 
     private static Task<T> FailOnConflict<T>(IEnumerable<JobHandle> children, T result)
     {
-        var dropped = new DroppedDuplicates();
-        dropped.Add([.. children.Select(child => child.Published)]);
-        return dropped.ChildProblem is { } problem
+        var conflicts = new IdConflicts();
+        foreach (JobHandle child in children.Where(each => each.Published.PayloadDiffers))
+        {
+            conflicts.Add(child.Published.Id);
+        }
+
+        return conflicts.ChildProblem is { } problem
             ? Task.FromException<T>(new WiberApiException(WiberErrorCodes.RunConflict, 409, problem))
             : Task.FromResult(result);
     }
@@ -197,7 +213,7 @@ public sealed class FakeJobStarter : IJobStarter
         }
 
         Type? type = payload?.GetType();
-        object content = (type, id is null ? key : null, ReadContent(payload));
+        object content = (parent is null ? null : type, id is null ? key : null, ReadContent(payload));
         lock (_jobs)
         {
             string storedId = id ?? $"{_jobs.Count + 1}.0";

@@ -134,7 +134,7 @@ public sealed class BackupTests : IDisposable
         }
 
         PublishAnswer known = await restored.Client.PublishAsync(
-            Topic, OutgoingMessage.Text("again") with { Id = expected[^1].Id });
+            Topic, OutgoingMessage.Text("again") with { Id = expected[^1].Id, KeepFirst = true });
         Assert.Equal((expected[^1].Offset, true), (known.Offset, known.Duplicate));
         await AssertSurvivesAsync(restored);
     }

@@ -146,8 +146,8 @@ public sealed class BatchFetchTests(ThreeNodesWithLines nodes) : IClassFixture<T
         {
             Key = $"key-{i % 7}",
         })]);
-        await PostAsync(new Uri(leader, "/v1/batches"), Batches(), BatchFrame.MediaType);
-        await PostAsync(new Uri(leader, "/v1/batches"), Batches(), BatchFrame.MediaType);
+        await PostAsync(new Uri(leader, "/v1/batches?keepFirst=true"), Batches(), BatchFrame.MediaType);
+        await PostAsync(new Uri(leader, "/v1/batches?keepFirst=true"), Batches(), BatchFrame.MediaType);
         await PostAsync(new Uri(leader, "/send"), """{"sender":"a","payload":"seed","msg_id":"s-1"}"""u8.ToArray(), "application/json");
         await PublishLineAsync(leader, "PUB all --id line-1 from a line");
     }

@@ -59,7 +59,7 @@ public sealed class LineProtocolTests(ThreeNodesWithLines nodes) : IClassFixture
         Assert.Equal("OK REDIRECTED f-1", await follower.AskAsync("PUB fast --id f-1 one"));
 
         // Only what was waited for is known to be a duplicate.
-        Assert.Equal("OK duplicate f-1", await follower.AskAsync("PUB fast --id f-1 one"));
+        Assert.Equal("OK duplicate f-1", await follower.AskAsync("PUB fast --id f-1 two"));
     }
 
     [Fact]

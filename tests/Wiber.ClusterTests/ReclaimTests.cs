@@ -39,7 +39,7 @@ public sealed class ReclaimTests
 
             IReadOnlyList<PublishAnswer> stored = await client.PublishAsync(
                 "kept",
-                [Neighbor() with { Id = tier }, Doomed("deleted message"), Doomed("duplicate") with { Id = tier }, Neighbor()]);
+                [Neighbor() with { Id = tier }, Doomed("deleted message"), Doomed("duplicate") with { Id = tier, KeepFirst = true }, Neighbor()]);
             await client.PublishAsync($"deleted-{tier}", [Doomed("deleted topic")]);
             await client.PublishAsync($"trimmed-{tier}", [Doomed("trimmed prefix"), "last"]);
             await client.PublishAsync("later", [Doomed("cancelled delay") with { Delay = TimeSpan.FromHours(1) }]);

@@ -88,10 +88,18 @@ Describe 'A declared queue' {
         1..3 | Start-WiberJob $queue -WhatIf | Should -BeNullOrEmpty
         { Start-WiberJob $queue { 1 } -ErrorAction Stop } | Should -Throw '*Register-WiberHandler*'
         { Start-WiberJob $queue $null -ErrorAction Stop } | Should -Throw '*null*'
-        $jobs = 'a1', 'b1', 'a2' | Start-WiberJob $queue -Id { $_[0] } -Key k -WarningVariable warned 3>$null
-        $jobs.Offset | Should -Be 0, 1, 0
-        "$warned" | Should -Match 'another payload'
+        $jobs = 'a1', 'b1', 'a2' | Start-WiberJob $queue -Id { $_[0] } -Key k -ErrorAction SilentlyContinue -ErrorVariable failed
+        $jobs.Offset | Should -Be 0, 1
+        "$failed" | Should -BeLike 'input 3 (a2): *another payload*'
+        (Start-WiberJob $queue a3 -Id a -KeepFirst).Offset | Should -Be 0
         { $jobs | Start-WiberJob $queue -ErrorAction Stop } | Should -Throw '*Restart-WiberJob*'
+    }
+
+    It 'fails for a known ID that belongs to a deleted queue' {
+        $null = Start-WiberJob $queue a -Id old
+        Remove-WiberConsumerGroup $queue -Confirm:$false
+        $null = New-WiberQueue $queue
+        { Start-WiberJob $queue a -Id old -ErrorAction Stop } | Should -Throw '*which the queue will not run*'
     }
 
     It 'starts programs with the default action for SIGPIPE' -Skip:$IsWindows {

@@ -439,9 +439,9 @@ Describe 'A changed message' {
         $message = Get-WiberMessage private -AsJson
         $copies = $message, ($message | Select-Object *), ($message | ConvertTo-Csv | ConvertFrom-Csv)
         $copies[2].Payload = '"edited"'
-        Get-Warning { $copies | Send-WiberMessage verbatim } | Should -BeLike '3 messages acknowledged (1 stored, 2 skipped as duplicates)*'
+        { $copies | Send-WiberMessage verbatim -ErrorAction Stop } | Should -Throw '1 message is not stored*'
         (Get-WiberMessage verbatim).GetText() | Should -BeExactly $message.GetText()
-        Get-Warning { $message | Send-WiberMessage verbatim -Payload { 1 } -Id { $_.Id } } | Should -BeLike '*"p1" belongs to * another payload*'
+        { $message | Send-WiberMessage verbatim -Payload { 1 } -Id { $_.Id } -ErrorAction Stop } | Should -Throw '*"p1" belongs to * another payload*'
         Get-WiberMessage verbatim | Should -HaveCount 1
     }
 }
@@ -588,9 +588,12 @@ Describe 'Data that an object hides' {
         }
     }
 
-    It 'causes a warning if its -Id belongs to another payload' {
+    It 'is rejected if its -Id belongs to another payload' {
         'a', 'a' | Send-WiberMessage collided -Id { 'same' } 3>&1 | Should -BeNullOrEmpty
-        'a', 'b' | Send-WiberMessage collided -Id { 'other' } 3>&1 | Should -BeLike 'Different payloads have the ID "other"*'
-        Send-WiberMessage collided c -Id other 3>&1 | Should -BeLike '1 message is discarded*"other"*another payload*'
+        'a1', 'a2', 'b1' | Send-WiberMessage collided -Id { $_[0] } -ErrorAction SilentlyContinue -ErrorVariable failed
+        $failed.TargetObject | Should -Be a2
+        { Send-WiberMessage collided c -Id a -ErrorAction Stop } | Should -Throw -ErrorId 'IdConflict,*'
+        (Send-WiberMessage collided c -Id a -KeepFirst -PassThru 3>&1).PayloadDiffers | Should -BeTrue
+        (Get-WiberMessage collided).Payload | Should -Be a, a1, b1
     }
 }

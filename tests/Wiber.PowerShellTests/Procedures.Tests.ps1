@@ -96,7 +96,7 @@ Describe '2 Replication' {
     It '2.2 a message with the same id is stored once, also over a failover' {
         $first = Send-WiberMessage dedup 'one' -Id same -PassThru
         Get-WiberNode | Where-Object Role -EQ Leader | Stop-WiberNode -Force
-        $again = Send-WiberMessage dedup 'two' -Id same -PassThru -RequestTimeout 30
+        $again = Send-WiberMessage dedup 'two' -Id same -KeepFirst -PassThru -RequestTimeout 30
         $again.Duplicate | Should -BeTrue
         $again.Offset | Should -Be $first.Offset
         Start-WiberCluster -Config $cluster.Config -Timeout 60

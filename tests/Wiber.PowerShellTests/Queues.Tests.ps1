@@ -264,7 +264,7 @@ Describe 'A job' {
     }
 
     It 'is no success before the first worker, when dead, or when sent again after a cancel' {
-        $sent = Send-WiberMessage early x -Id first -PassThru
+        $sent = Send-WiberMessage early first -Id first -PassThru
         { $sent | Wait-WiberJob early -Timeout 300ms -ErrorAction Stop } | Should -Throw '*did not end*'
         Set-WiberConsumerGroup early -MaxRunning 1 -WarningAction Ignore
         { Wait-WiberJob early -Id first -Timeout 300ms -ErrorAction Stop } | Should -Throw '*did not end*'

@@ -19,7 +19,9 @@ public static class LockSampleData
         OutgoingMessage value = OutgoingMessage.Text("old") with { Key = "lock" };
         await client.CreateTopicAsync(new NewTopic { Topic = Locks, Partitions = 2, CleanupPolicy = CleanupPolicies.Compact });
         await client.PublishAsync(Locks, value, partition: 0);
-        await client.PublishAsync(Locks, value, partition: 1);
+
+        // Only a mirror or a Kafka producer can put a key in a second partition.
+        await client.PublishBatchAsync(Locks, 1, [value with { HeaderList = [new("wiber-mirror-offset", "0")] }]);
         await client.PublishAsync(Locks, value with { Payload = "new"u8.ToArray(), ExpectedOffset = 0 }, partition: 1);
 
         await client.CreateTopicAsync(new NewTopic { Topic = Sync, DeleteFinished = true });

@@ -57,7 +57,8 @@ internal sealed class RelayPublisher(
 
         using LimitUse use = limits.OpenForwarded(sender.Caller);
         WiberClient client = sender.Token is { } token ? _others.Value.WithToken(token) : _others.Value;
-        PublishAnswer answer = await client.PublishAsync(topic, message, Acks.Quorum, cancellationToken: cancellationToken);
+        PublishAnswer answer = await client.PublishAsync(
+            topic, message with { KeepFirst = true }, Acks.Quorum, cancellationToken: cancellationToken);
         return new RelayOutcome(answer.Duplicate, IsForwarded: true);
     }
 

@@ -29,7 +29,7 @@ internal sealed class QueuesEndpoint(
 
     public async Task HandleStartAsync(HttpContext context)
     {
-        Query.AllowOnly(context.Request, "parent", "after", "partition");
+        Query.AllowOnly(context.Request, "parent", "after", "partition", "keepFirst");
         Caller.Of(context.Request).Require(ClientAction.DescribeGroup, GroupPath.Group(context));
         await publish.StartJobsAsync(context, await FindAsync(context), FindParent(context));
     }

@@ -15,6 +15,9 @@ internal sealed record Problem(int Status, string Code, string Detail)
     /// <summary>The path that was asked for, on the leader.</summary>
     public string? Location { get; init; }
 
+    /// <summary>Writes the result of each message, with <see cref="ProblemCode.IdConflict"/>.</summary>
+    public Action<System.Text.Json.Utf8JsonWriter>? WriteResults { get; init; }
+
     public static Problem InvalidArgument(string detail) =>
         new(StatusCodes.Status400BadRequest, ProblemCode.InvalidArgument, detail);
 
@@ -215,6 +218,9 @@ internal static class ProblemCode
 
     /// <summary>409: a run is at one of its limits, the parent is cancelled, or a child has the id of a job outside it.</summary>
     public const string RunConflict = "run_conflict";
+
+    /// <summary>409: an id belongs to another payload. The other messages of the request are stored.</summary>
+    public const string IdConflict = "id_conflict";
 
     /// <summary>409: so many later sequences of this producer came that it cannot be known whether this one is a retry.</summary>
     public const string SequenceTooOld = "sequence_too_old";

@@ -141,6 +141,13 @@ internal static class ProblemWriter
             json.WriteString("leaderUrl"u8, JsonText.BaseAddress(problem.LeaderUrl));
         }
 
+        if (problem.WriteResults is { } write)
+        {
+            json.WriteStartArray("results"u8);
+            write(json);
+            json.WriteEndArray();
+        }
+
         json.WriteEndObject();
     }
 }

@@ -1,4 +1,6 @@
 using System.Text.Json;
+using Wiber.Client.Publishing;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
@@ -9,18 +11,30 @@ namespace Wiber.Node.Api.Publishing;
 /// <summary>Tells the publisher of batches what became of each.</summary>
 internal static class BatchAnswer
 {
-    /// <param name="json">Where to write it.</param>
-    /// <param name="broker">Knows the times of those that were there before.</param>
-    /// <param name="outcomes">What became of each.</param>
-    public static void Write(Utf8JsonWriter json, MessageBroker broker, IReadOnlyList<ApplyOutcome> outcomes)
+    /// <exception cref="ProblemException">An id belongs to another payload, and <paramref name="keepsFirst"/> is false.</exception>
+    public static Task WriteAsync(HttpContext context, MessageBroker broker, IReadOnlyList<ApplyOutcome> outcomes, bool keepsFirst)
     {
-        json.WriteStartArray();
-        foreach (ApplyOutcome outcome in outcomes)
+        var conflicts = new IdConflicts();
+        List<int>[] positions = [.. outcomes.Select(outcome => FindConflicts(Caller.Of(context.Request), broker, outcome, conflicts))];
+        if (!keepsFirst)
         {
-            WriteOne(json, broker, outcome);
+            PublishProblems.RequireNoConflict(conflicts, WriteAll);
         }
 
-        json.WriteEndArray();
+        return JsonAnswer.WriteAsync(context.Response, json =>
+        {
+            json.WriteStartArray();
+            WriteAll(json);
+            json.WriteEndArray();
+        });
+
+        void WriteAll(Utf8JsonWriter json)
+        {
+            for (int i = 0; i < outcomes.Count; i++)
+            {
+                WriteOne(json, broker, outcomes[i], positions[i]);
+            }
+        }
     }
 
     public static void WriteAccepted(Utf8JsonWriter json, IReadOnlyList<BatchTarget> targets)
@@ -42,7 +56,20 @@ internal static class BatchAnswer
         json.WriteEndArray();
     }
 
-    private static void WriteOne(Utf8JsonWriter json, MessageBroker broker, ApplyOutcome outcome)
+    private static List<int> FindConflicts(Caller caller, MessageBroker broker, ApplyOutcome outcome, IdConflicts conflicts)
+    {
+        var positions = new List<int>();
+        if (outcome.IsStored && outcome.StoredCount < outcome.Count && caller.May(ClientAction.ReadTopic, outcome.Topic))
+        {
+            var originals = Originals.Of(broker, [outcome]);
+            positions.AddRange(Enumerable.Range(0, outcome.Count).Where(position => originals.PayloadDiffers(0, position)));
+            positions.ForEach(position => conflicts.Add(originals.FindId(outcome, outcome[position])));
+        }
+
+        return positions;
+    }
+
+    private static void WriteOne(Utf8JsonWriter json, MessageBroker broker, ApplyOutcome outcome, List<int> conflicts)
     {
         Problem? problem = PublishProblems.Of(outcome);
         bool isDuplicate = outcome.Status == ApplyStatus.DuplicateBatch;
@@ -65,6 +92,13 @@ internal static class BatchAnswer
         if (problem is null && (isDuplicate || outcome.StoredCount < outcome.Count))
         {
             WriteOffsets(json, outcome);
+        }
+
+        if (conflicts.Count > 0)
+        {
+            json.WriteStartArray("conflicts"u8);
+            conflicts.ForEach(json.WriteNumberValue);
+            json.WriteEndArray();
         }
 
         json.WriteEndObject();

@@ -1,5 +1,6 @@
 using System.Text;
 using Wiber.Client.Messages;
+using Wiber.Client.Mirroring;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
@@ -20,8 +21,8 @@ namespace Wiber.Node.Api.Publishing;
 /// "partitions"?}</c> for each batch: status is <c>stored</c>, <c>duplicate</c> (the whole batch was there), <c>accepted</c>
 /// (acks leader or none) or the code of the problem for which this one was refused. <c>offsets</c> is there if the messages do
 /// not follow each other from baseOffset on, because some were there before, and <c>partitions</c> if some of those are in
-/// another one. Errors: 307 not_leader, 400 invalid_message, invalid_argument, 404 unknown_topic, unknown_partition, 413
-/// too_large, 415 unsupported_content_type, 503 no_leader, overloaded, 504 outcome_unknown.
+/// another one. Errors: 307 not_leader, 400 invalid_message, invalid_argument, 404 unknown_topic, unknown_partition, 409
+/// id_conflict, 413 too_large, 415 unsupported_content_type, 503 no_leader, overloaded, 504 outcome_unknown.
 /// </remarks>
 internal sealed class BatchPublishEndpoint(
     MessageBroker broker, Leadership leadership, LogProposer proposer, AdmissionControl admission, NodeLimits limits,
@@ -30,7 +31,8 @@ internal sealed class BatchPublishEndpoint(
     public async Task HandleAsync(HttpContext context)
     {
         HttpRequest request = context.Request;
-        Query.AllowOnly(request, "acks");
+        Query.AllowOnly(request, "acks", "keepFirst");
+        bool keepsFirst = PublishProblems.KeepsFirst(request);
         RequestContentType.Require(request.ContentType, BatchFrame.MediaType);
         _ = AcksText.TryParse(Query.Choice(request, "acks", AcksText.All), out TopicAcks acks);
         await leadership.RequireAsync(request);
@@ -59,6 +61,14 @@ internal sealed class BatchPublishEndpoint(
             return;
         }
 
+        // A mirror keeps the partitions of its source, as a Kafka producer keeps its choice.
+        int[] following = [.. Enumerable.Range(0, targets.Count).Where(i => topics[targets[i].Topic].Config.FollowsKeys && !targets[i].IsMirrored)];
+        foreach (int i in following)
+        {
+            publisher.RequireKeyPartitions(targets[i].Topic, [targets[i].Proposal]);
+            acks = TopicAcks.Quorum;
+        }
+
         var batches = new PendingBatch[targets.Count];
         for (int i = 0; i < batches.Length; i++)
         {
@@ -75,7 +85,12 @@ internal sealed class BatchPublishEndpoint(
         }
 
         IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(leadership, result, request);
-        await JsonAnswer.WriteAsync(context.Response, json => BatchAnswer.Write(json, broker, outcomes));
+        if (following.Length > 0 && !await publisher.TryDeleteOutdatedAsync(following.Select(i => outcomes[i])))
+        {
+            throw new ProblemException(PublishProblems.OutcomeUnknown());
+        }
+
+        await BatchAnswer.WriteAsync(context, broker, outcomes, keepsFirst);
     }
 
     /// <summary>Copies every batch into a record of its own; that is the only time its bytes are copied.</summary>
@@ -131,6 +146,10 @@ internal sealed class BatchPublishEndpoint(
 internal sealed record BatchTarget(string Topic, int Partition, int Count, int PayloadBytesMax, Proposal Proposal)
 {
     public EncodedBatch Batch => new(Proposal, PayloadBytesMax);
+
+    public bool IsMirrored => MessageBatchReader.TryOpen(Batch.Body, out MessageBatchReader batch, out _)
+        && batch.MoveNext()
+        && batch.Current.Headers.ToArray() is [.., { Name: MirrorCopy.OffsetHeader }];
 
     /// <summary>Takes a copy of a valid batch with its checksum.</summary>
     /// <param name="batch">The batch.</param>

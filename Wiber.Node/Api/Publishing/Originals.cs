@@ -17,6 +17,9 @@ internal sealed class Originals(MessageBroker broker)
     /// <summary>The largest distance between two offsets of one read.</summary>
     private const int GapMax = 16;
 
+    /// <summary>Tracing gives these headers other values in each attempt of a parent.</summary>
+    private static readonly string[] TraceHeaders = ["traceparent", "tracestate", "baggage", "Request-Id", "Correlation-Context"];
+
     private readonly Dictionary<(string Topic, int Partition, long Offset), (long TimeUs, string Id)> _stored = [];
     private readonly Dictionary<(string Topic, int Partition, long Offset), DateTimeOffset> _dueTimes = [];
     private HashSet<(int Part, int Position)>? _different;
@@ -49,12 +52,18 @@ internal sealed class Originals(MessageBroker broker)
     /// <summary>Whether the original of a message still exists, and has another payload, or is another child.</summary>
     public bool PayloadDiffers(int part, int position) => _different?.Contains((part, position)) == true;
 
-    /// <summary>Reads the messages of a topic that will make delayed messages duplicates on delivery.</summary>
+    /// <summary>Reads the messages of a topic that have the ids of delayed messages.</summary>
     public void LoadDelayed(string topic, ApplyOutcome outcome, int part, (int Partition, long Offset)?[] positions) =>
         Load(ListDuplicates(topic, outcome, part, i => positions[i]));
 
     private static DateTimeOffset? ReadDueTime(in MessageView message) =>
         JobStart.ReadDueUs(message) is > 0 and var us ? new CalendarTime(us).Date : null;
+
+    /// <summary>Returns a text that is equal for messages whose senders have set the same headers, in any order.</summary>
+    private static string DescribeHeaders(in MessageView message) => string.Concat(message.Headers.ToArray()
+        .Where(each => !each.Name.StartsWith("wiber-", StringComparison.Ordinal) && !TraceHeaders.Contains(each.Name))
+        .OrderBy(each => each.Name, StringComparer.Ordinal)
+        .Select(each => $"{each.Name}\0{each.FindText() ?? Convert.ToBase64String(each.Bytes.GetValueOrDefault().Span)}\0"));
 
     private static List<Duplicate> ListDuplicates(ApplyOutcome outcome, int part) =>
         ListDuplicates(outcome.Topic, outcome, part, i => outcome[i] is { Duplicate: true } at ? (at.Partition, at.Offset) : null);
@@ -73,6 +82,7 @@ internal sealed class Originals(MessageBroker broker)
                 {
                     Type = areChildren ? JobTypeNames.Read(batch.Current) : null,
                     Key = areChildren && batch.Current.Id.IsEmpty ? batch.Current.Key.ToArray() : null,
+                    Headers = areChildren ? DescribeHeaders(batch.Current) : null,
                 });
             }
         }
@@ -125,9 +135,11 @@ internal sealed class Originals(MessageBroker broker)
     private void Compare(in MessageView original, IEnumerable<Duplicate> duplicates)
     {
         string? normalized = null;
+        string? originalHeaders = null;
         foreach (Duplicate duplicate in duplicates)
         {
             if ((duplicate.Key is { } key && !original.Key.SequenceEqual(key))
+                || (duplicate.Headers is { } headers && headers != (originalHeaders ??= DescribeHeaders(original)))
                 || (duplicate.Type is { } type && JobTypeNames.Read(original)?.IsSameAs(type) == false))
             {
                 (_different ??= []).Add(duplicate.InRequest);
@@ -155,5 +167,8 @@ internal sealed class Originals(MessageBroker broker)
 
         /// <summary>The key of a child that only its position identifies, or null.</summary>
         public byte[]? Key { get; init; }
+
+        /// <summary>The user's headers of a child, or null.</summary>
+        public string? Headers { get; init; }
     }
 }

@@ -105,7 +105,15 @@ internal sealed class PublishConnection(
     /// <summary>Tells the client what became of a message. What is written goes out with <see cref="GatheredOutput.Flush"/>.</summary>
     public void Answer(PipelinedMessage message, in ProposalResult result)
     {
-        if (message.IsJob && result.Outcome is { IsStored: true } stored && StartedJobs.FindLoss(broker, stored.Topic, stored) is { } loss)
+        if (message.MayOutdateValues && result.Outcome is { IsStored: true } written)
+        {
+            // This thread applies the log, and must not read it.
+            ThreadPool.UnsafeQueueUserWorkItem(
+                static told => _ = told.Connection.DeleteOutdatedAsync(told.Message, told.Outcome),
+                (Connection: this, Message: message, Outcome: written),
+                preferLocal: false);
+        }
+        else if (message.IsJob && result.Outcome is { IsStored: true } stored && StartedJobs.FindLoss(broker, stored.Topic, stored) is { } loss)
         {
             Refuse(message.Number, loss, message);
         }
@@ -187,7 +195,7 @@ internal sealed class PublishConnection(
     }
 
     private TopicDescription? TryFindTopic(PipelinedRequest request) =>
-        request.Header.IsJob ? starts.TryFindTopic(caller, request.Topic, request.Batch) : broker.FindDestination(request.Topic);
+        request.Header.IsJob ? starts.TryFindTopic(caller, request.Topic, request.Batch) : publisher.FindReadyTopic(request.Topic);
 
     private PipelinedMessage? TryPlace(PipelinedRequest request, TopicDescription topic, LimitUse held)
     {
@@ -197,12 +205,13 @@ internal sealed class PublishConnection(
                 this,
                 request.Header.Number,
                 publisher.Place(caller, topic, request.Batch, request.Header.HasPartition),
-                request.Header.IsJob
+                request.Header.IsJob || topic.Config.FollowsKeys
                     ? ProposalAcks.Quorum
                     : AcksText.ForProposal(request.Header.Acks is { } asked ? (TopicAcks)asked : topic.Config.Acks),
                 new PipelinedUse(kind, NodeActivities.StartPublish(kind, request.Topic, request.Header.Trace), held))
             {
                 IsJob = request.Header.IsJob,
+                MayOutdateValues = topic.Config.FollowsKeys,
             };
         }
         catch (ProblemException exception)
@@ -253,6 +262,25 @@ internal sealed class PublishConnection(
 
         held.Dispose();
         Refuse(request.Header.Number, problem, null);
+        output.Flush();
+    }
+
+    private async Task DeleteOutdatedAsync(PipelinedMessage message, ApplyOutcome outcome)
+    {
+        bool isDone = false;
+        try
+        {
+            isDone = await publisher.TryDeleteOutdatedAsync([outcome]);
+        }
+#pragma warning disable CA1031 // The client must get a response; corruption stops the node.
+        catch (Exception exception)
+#pragma warning restore CA1031
+        {
+            fatal.StopIfCorrupt(exception);
+        }
+
+        message.MayOutdateValues = false;
+        Answer(message, isDone ? new ProposalResult(ProposalStatus.Applied, outcome) : new ProposalResult(ProposalStatus.OutcomeUnknown));
         output.Flush();
     }
 
@@ -319,6 +347,9 @@ internal sealed class PipelinedMessage(
     public int Partition => placed.Partition;
 
     public bool IsJob { get; init; }
+
+    /// <summary>Whether other partitions must still be checked for its key before it is acknowledged.</summary>
+    public bool MayOutdateValues { get; set; }
 
     /// <summary>It was answered with this status.</summary>
     public void End(int status)

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Publishing;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Jobs.Legacy;
@@ -28,8 +29,8 @@ namespace Wiber.Node.Api.Publishing;
 /// <c>Wiber-Producer</c> and <c>Wiber-Sequence</c> (unsigned 64-bit numbers) name a request, so that a retry of it is stored
 /// once. A message with <c>delayMs</c> or <c>deliverAt</c> waits for its time (<see cref="PlannedDelivery"/>): its answer says
 /// until when, and where. Errors: 307 not_leader, 400 invalid_topic, invalid_message, invalid_argument, 404 unknown_topic,
-/// unknown_partition, 409 condition_failed, sequence_too_old, sequence_reused, too_many_topics, too_many_delayed, 413 too_large, 415
-/// unsupported_content_type, 503 no_leader, overloaded, 504 outcome_unknown.
+/// unknown_partition, 409 id_conflict, condition_failed, sequence_too_old, sequence_reused, too_many_topics, too_many_delayed, 413
+/// too_large, 415 unsupported_content_type, 503 no_leader, overloaded, 504 outcome_unknown.
 /// </remarks>
 internal sealed class PublishEndpoint(
     MessageBroker broker, Leadership leadership, NodeLimits limits, Publisher publisher, DelayedMessages delayed)
@@ -37,7 +38,7 @@ internal sealed class PublishEndpoint(
     public Task HandleAsync(HttpContext context)
     {
         string topic = Query.Topic(context);
-        Query.AllowOnly(context.Request, "acks", "partition", "expectedOffset");
+        Query.AllowOnly(context.Request, "acks", "partition", "expectedOffset", "keepFirst");
         return PublishAsync(context, topic, queue: null);
     }
 
@@ -52,6 +53,7 @@ internal sealed class PublishEndpoint(
         ProposalAcks? asked = holdsJobs ? ProposalAcks.Quorum : ReadAcks(request);
         int? partition = Query.Partition(request);
         long? expectedOffset = Query.Number(request, "expectedOffset", OutgoingMessage.NoValue, long.MaxValue);
+        bool keepsFirst = PublishProblems.KeepsFirst(request);
         (ulong, ulong)? identity = ReadIdentity(request);
         await leadership.RequireAsync(request);
         using RequestBody body = await RequestBody.ReadAsync(request, limits.RequestBytes, context.RequestAborted);
@@ -110,7 +112,8 @@ internal sealed class PublishEndpoint(
 
         await (isEncoded && EncodedPublish.CanSummarize(outcomes)
             ? JsonAnswer.WriteAsync(context.Response, json => EncodedPublish.WriteSummary(json, batch, outcomes))
-            : PublishAnswer.WriteAsync(context.Response, broker, outcomes, batch.Places, shape, batch.Topic));
+            : PublishAnswer.WriteAsync(
+                context.Response, broker, outcomes, batch.Places, shape, keepsFirst, (batch.Topic, delayed.DeleteConflictsAsync)));
     }
 
     private static ProposalAcks? ReadAcks(HttpRequest request) =>
@@ -208,17 +211,21 @@ internal static class PublishAnswer
     /// <param name="outcomes">What became of each part of the request.</param>
     /// <param name="places">In which part each message is.</param>
     /// <param name="shape">That of the request.</param>
-    /// <param name="destination">The topic that receives the delayed messages, if there can be any.</param>
+    /// <param name="keepsFirst">Whether an id that belongs to another payload is not an error.</param>
+    /// <param name="delays">The topic that receives the delayed messages, if there can be any, and the step that deletes their conflicts.</param>
     /// <param name="overlaps">For a schedule's run on request, an earlier run that is unfinished.</param>
-    public static Task WriteAsync(
+    /// <exception cref="ProblemException">An id belongs to another payload.</exception>
+    public static async Task WriteAsync(
         HttpResponse response,
         MessageBroker broker,
         IReadOnlyList<ApplyOutcome> outcomes,
         IReadOnlyList<MessagePart> places,
         AnswerShape shape,
-        string? destination = null,
+        bool keepsFirst,
+        (string Topic, Func<HttpContext, string, ApplyOutcome, int, Originals, Task> DeleteConflicts)? delays = null,
         string? overlaps = null)
     {
+        string? destination = delays?.Topic;
         var originals = Originals.Of(broker, outcomes);
         string[][] ids = [.. outcomes.Select(outcome => ReadIds(outcome, (broker, originals)))];
         (int Partition, long Offset)?[] taken = [];
@@ -229,34 +236,57 @@ internal static class PublishAnswer
             {
                 taken = Array.ConvertAll(ids[part], id => broker.FindTakenId(destination, id));
                 originals.LoadDelayed(destination, outcomes[part], part, taken);
+                await delays!.Value.DeleteConflicts(response.HttpContext, destination, outcomes[part], part, originals);
             }
         }
 
-        return WriteAllAsync(response, shape, places, (json, place) =>
+        // Without the right to read, a conflict would confirm a guess of another sender's payload. A child has no other sender.
+        bool mayRead = Caller.Of(response.HttpContext.Request).May(ClientAction.ReadTopic, destination ?? outcomes[0].Topic);
+        var conflicts = new IdConflicts();
+        foreach (MessagePart place in keepsFirst ? [] : places.Where(Differs))
+        {
+            conflicts.Add(FindId(place));
+        }
+
+        PublishProblems.RequireNoConflict(conflicts, json =>
+        {
+            foreach (MessagePart place in places)
+            {
+                json.WriteStartObject();
+                Write(json, place);
+                json.WriteEndObject();
+            }
+        });
+        await WriteAllAsync(response, shape, places, Write);
+
+        // A parent that runs again repeats its children, with or without an id, and its run reports those that were cancelled.
+        bool IsRepeatedChild(MessagePart place) =>
+            outcomes[place.Part][place.Position].Duplicate && RunLink.IsIn(outcomes[place.Part].OpenBatch());
+
+        string? FindOriginalId(MessagePart place) => originals.FindId(outcomes[place.Part], outcomes[place.Part][place.Position]);
+
+        string FindId(MessagePart place) => (IsRepeatedChild(place) ? FindOriginalId(place) : null) ?? ids[place.Part][place.Position];
+
+        bool Differs(MessagePart place) => IsRepeatedChild(place)
+            ? originals.PayloadDiffers(place.Part, place.Position)
+                || (outcomes[place.Part][place.Position].HasOtherBytes && FindOriginalId(place) is null)
+            : mayRead && originals.PayloadDiffers(place.Part, place.Position);
+
+        void Write(Utf8JsonWriter json, MessagePart place)
         {
             ApplyOutcome outcome = outcomes[place.Part];
             MessageOutcome message = outcome[place.Position];
-
-            // A parent that runs again repeats its children, with or without an id, and its run reports those that were
-            // cancelled.
-            bool isRepeatedChild = message.Duplicate && RunLink.IsIn(outcome.OpenBatch());
-            string id = (isRepeatedChild ? originals.FindId(outcome, message) : null) ?? ids[place.Part][place.Position];
-            WriteFields(json, outcome, message, id, originals.FindTime(outcome, message));
+            bool differs = Differs(place);
+            WriteFields(json, outcome, message with { Duplicate = message.Duplicate || differs }, FindId(place), originals.FindTime(outcome, message));
             bool isWaiting = place.DeliverAt is not null && outcome.Topic == PlannedDelivery.WaitingTopic;
             if (!isWaiting
-                ? !isRepeatedChild && broker.RepeatsCancelledJob(outcome, message)
+                ? !IsRepeatedChild(place) && broker.RepeatsCancelledJob(outcome, message)
                 : taken.ElementAtOrDefault(place.Position) is var (partition, offset) && broker.IsCancelledJob(destination!, partition, offset))
             {
                 json.WriteBoolean("cancelled"u8, true);
             }
 
-            // Without the right to read, the result would confirm a guess of another sender's payload. A child has no other
-            // sender.
-            if (isRepeatedChild
-                ? originals.PayloadDiffers(place.Part, place.Position)
-                    || (message.HasOtherBytes && originals.FindId(outcome, message) is null)
-                : originals.PayloadDiffers(place.Part, place.Position)
-                    && Caller.Of(response.HttpContext.Request).May(ClientAction.ReadTopic, destination ?? outcome.Topic))
+            if (differs)
             {
                 json.WriteBoolean("payloadDiffers"u8, true);
             }
@@ -272,7 +302,7 @@ internal static class PublishAnswer
             {
                 json.WriteString("deliverAt"u8, TimestampConverter.ToText(deliverAt));
             }
-        });
+        }
     }
 
     /// <summary>Writes the answer for one message that was stored just now.</summary>

@@ -41,7 +41,7 @@ internal sealed class PublishFastPath(
             || !(post.ClusterId.IsEmpty || Ascii.Equals(post.ClusterId, cluster.Id))
             || !(post.Node.IsEmpty || Ascii.Equals(post.Node, ForwardRule.AnyNode) || Ascii.Equals(post.Node, self.Value))
             || !settings.AnswersTo(new HostString(Encoding.ASCII.GetString(post.Host)).Host)
-            || broker.FindDestination(Encoding.ASCII.GetString(post.Topic)) is not { } topic
+            || broker.FindDestination(Encoding.ASCII.GetString(post.Topic)) is not { Config.FollowsKeys: false } topic
             || !(post.AsksQuorum || topic.Config.Acks == TopicAcks.Quorum)
             || LimitUse.TryOf(limits.RequestBytes, post.Body.Length) is not { } held)
         {

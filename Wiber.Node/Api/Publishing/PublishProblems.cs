@@ -1,5 +1,7 @@
+using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Publishing;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker;
@@ -52,12 +54,27 @@ internal static class PublishProblems
         {
             Detail = "this node lost leadership before the message was committed, so the message was not stored; retry the request",
         },
-        _ => new Problem(
-            StatusCodes.Status504GatewayTimeout,
-            ProblemCode.OutcomeUnknown,
-            "the write was not confirmed in time, so it may or may not have been stored. "
-            + $"To avoid duplicates, retry with the same message id, or the same {WiberHeaders.Producer} and {WiberHeaders.Sequence}"),
+        _ => OutcomeUnknown(),
     };
+
+    public static Problem OutcomeUnknown() => new(
+        StatusCodes.Status504GatewayTimeout,
+        ProblemCode.OutcomeUnknown,
+        "the write was not confirmed in time, so it may or may not have been stored. "
+        + $"To avoid duplicates, retry with the same message id, or the same {WiberHeaders.Producer} and {WiberHeaders.Sequence}");
+
+    /// <summary>Whether a request keeps the first message of an id without an error.</summary>
+    public static bool KeepsFirst(HttpRequest request) => Query.Choice(request, "keepFirst", "false", "true") == "true";
+
+    /// <exception cref="ProblemException">There is a conflict.</exception>
+    public static void RequireNoConflict(IdConflicts conflicts, Action<Utf8JsonWriter> writeResults)
+    {
+        if (conflicts.Describe("keepFirst=true") is { } detail)
+        {
+            throw new ProblemException(
+                new Problem(StatusCodes.Status409Conflict, ProblemCode.IdConflict, detail) { WriteResults = writeResults });
+        }
+    }
 
     /// <summary>Why a message of a request cannot be stored.</summary>
     /// <param name="problem">What is wrong; its position is that in the request, or <see cref="MessageBatchProblem.WholeBatch"/>

@@ -57,7 +57,7 @@ internal sealed partial class Publisher
         EncodedBatch plain = batch.Seal(0);
         EncodedBatch conditional =
             plain with { Proposal = Proposal.Of(EntryKind.Messages, broker.AddCondition(plain.Body, expectedOffset)) };
-        PendingBatch[] parts = [new(AdmittedBatch.Admit(admission, caller, topic, conditional)) { ContinuesInline = true }];
-        return proposer.ProposeAsync(parts);
+        PendingBatch[] parts = [new(AdmittedBatch.Admit(admission, caller, topic, conditional)) { ContinuesInline = !topic.Config.FollowsKeys }];
+        return ProposeAsync(topic, parts);
     }
 }

@@ -46,6 +46,11 @@ internal sealed partial class Publisher(
     {
         if (broker.FindDestination(name) is { } known)
         {
+            if (known.Config.FollowsKeys)
+            {
+                await gate.ConfirmTermAsync(caller.Request?.HttpContext.RequestAborted ?? CancellationToken.None);
+            }
+
             return known;
         }
 
@@ -115,7 +120,13 @@ internal sealed partial class Publisher(
         }
 
         var encoded = new EncodedBatch(new Proposal(EntryKind.Messages, record, bodyBytes, Crc32C.Compute(body)), payloadBytes);
-        return new PlacedMessage(partition, AdmittedBatch.Admit(admission, caller, topic, encoded));
+        var admitted = AdmittedBatch.Admit(admission, caller, topic, encoded);
+        if (topic.Config.FollowsKeys)
+        {
+            RequireKeyPartitions(topic.Name, [admitted.Proposal]);
+        }
+
+        return new PlacedMessage(partition, admitted);
     }
 
     private PartitionRoute Route(TopicDescription topic, int? partition, ulong? sequence)
@@ -129,7 +140,13 @@ internal sealed partial class Publisher(
 
         // A retry must go where the first try went.
         ulong turn = sequence ?? Interlocked.Increment(ref _nextKeyless);
-        return new PartitionRoute(partitions, partition, (int)(turn % (ulong)partitions)) { KeyHash = topic.Config.KeyHash };
+        return new PartitionRoute(partitions, partition, (int)(turn % (ulong)partitions))
+        {
+            KeyHash = topic.Config.KeyHash,
+            Follow = topic.Config.FollowsKeys ? Follow(topic, new KeyRouter(broker)) : null,
+        };
+
+        static Func<MessageField, int> Follow(TopicDescription topic, KeyRouter keys) => key => keys.Choose(topic.Name, topic.Config, key);
     }
 
     /// <summary>Stores one message on the disks of a majority, whatever acks its topic has.</summary>
@@ -160,16 +177,18 @@ internal sealed partial class Publisher(
             return StoreDelayedAsync(caller, topic, batch);
         }
 
+        // Outdated values are found only after the commit.
+        acks = topic.Config.FollowsKeys ? ProposalAcks.Quorum : acks;
         var parts = new PendingBatch[batch.Parts.Count];
         for (int part = 0; part < parts.Length; part++)
         {
             parts[part] = new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, batch.Seal(part)), acks)
             {
-                ContinuesInline = continuesInline,
+                ContinuesInline = continuesInline && !topic.Config.FollowsKeys,
             };
         }
 
-        return proposer.ProposeAsync(parts);
+        return ProposeAsync(topic, parts);
     }
 
     /// <summary>Stores the parts of a request that an earlier attempt rejected for an id, and keeps the outcomes of the others.</summary>
@@ -222,13 +241,14 @@ internal sealed partial class Publisher(
         TopicDescription? waiting = batch.DelaysInPlace ? null
             : broker.FindTopic(PlannedDelivery.WaitingTopic)
                 ?? await CreateTopicAsync(new CreateTopic(PlannedDelivery.WaitingTopic, TopicConfig.Default), caller);
-        PublishResult result = await proposer.ProposeAsync(
-        [
-            .. Enumerable.Range(0, batch.Parts.Count).Select(part => new PendingBatch(
-                waiting is not null && batch.IsDelayed(part)
-                    ? AdmittedBatch.Admit(admission, caller, waiting, batch.Seal(part), delayedFor: topic.Name)
-                    : AdmittedBatch.Admit(admission, caller, topic, batch.Seal(part)))),
-        ]);
+        PublishResult result = await ProposeAsync(
+            topic,
+            [
+                .. Enumerable.Range(0, batch.Parts.Count).Select(part => new PendingBatch(
+                    waiting is not null && batch.IsDelayed(part)
+                        ? AdmittedBatch.Admit(admission, caller, waiting, batch.Seal(part), delayedFor: topic.Name)
+                        : AdmittedBatch.Admit(admission, caller, topic, batch.Seal(part)))),
+            ]);
         delays.Wake();
         return result;
     }
@@ -481,8 +501,11 @@ internal readonly record struct PartitionRoute(int Partitions, int? Chosen, int 
 
     public KeyHashKind KeyHash { get; init; }
 
+    /// <summary>Replaces the hash in a topic that follows keys.</summary>
+    public Func<MessageField, int>? Follow { get; init; }
+
     public int Of(in MessageField key) =>
-        Chosen ?? (key.IsPresent ? KeyPartition.Of(key, Partitions, KeyHash) : Keyless);
+        Chosen ?? (key.IsPresent ? Follow?.Invoke(key) ?? KeyPartition.Of(key, Partitions, KeyHash) : Keyless);
 }
 
 /// <summary>A message that is ready to be proposed.</summary>

@@ -114,16 +114,21 @@ internal sealed class SchedulesEndpoint(
         StoredSchedule schedule = await RequireAsync(context);
         TopicDescription topic = await publisher.FindTopicAsync(schedule.Definition.Topic, caller);
         var run = new EncodedBatch(
-            ScheduledRun.Encode(schedule, topic.Config, Now.Us, ScheduledRun.OnRequest, runId),
+            ScheduledRun.Encode(schedule, topic.Config, Now.Us, ScheduledRun.OnRequest, runId, new KeyRouter(broker).Choose),
             schedule.Definition.OpenMessage().Payload.Length);
         PublishResult result = await proposer.ProposeAsync([new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, run))]);
         IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(leadership, result, context.Request);
         ScheduleProblems.RequireDone(schedule.Name, outcomes[0]);
+        if (!await publisher.TryDeleteOutdatedAsync(outcomes))
+        {
+            throw new ProblemException(PublishProblems.OutcomeUnknown());
+        }
+
         string? overlaps = broker.Schedules.Find(schedule.Name) is { Definition.SkipsIfUnfinished: true } current
             ? Array.Find(broker.Jobs.ListUnfinishedRuns(current), id => id.Length > 0 && id != $"{schedule.Name}@{runId}")
             : null;
         await PublishAnswer.WriteAsync(
-            context.Response, broker, outcomes, [new MessagePart(0, 0)], AnswerShape.Single, overlaps: overlaps);
+            context.Response, broker, outcomes, [new MessagePart(0, 0)], AnswerShape.Single, keepsFirst: true, overlaps: overlaps);
     }
 
     private string ChooseOwner(Caller caller, StoredSchedule? old) =>

@@ -202,17 +202,24 @@ internal sealed class DelayedDeliveryJob(
         disk.Charge(proposals.Sum(proposal => (long)proposal.Record.Length));
         var delivery = new ProposalBatch(proposals) { IsAtomic = true };
         yield return delivery;
+        var outdated = ProposalBatch.Of(delivery.Results.SelectMany(result => broker.PlanOutdated(result.Outcome)));
+        if (outdated.Proposals.Length > 0)
+        {
+            yield return outdated;
+        }
+
+        round.Unindexed.ForEach(place => Retry(place, RemovalPauseUs));
         List<DuePlace> done = round.Homeless;
         LogDropped(done);
         Postpone(round.TooLarge, ApplyStatus.MessageTooLarge);
         Postpone(round.Keyless, ApplyStatus.MissingKey);
         foreach ((DeliveryPart part, ProposalResult result) in parts.Zip(delivery.Results))
         {
-            if (result.Outcome is { IsStored: true })
+            if (result.Outcome is { IsStored: true } && outdated.IsApplied)
             {
                 done.AddRange(part.Places);
             }
-            else if (result.Outcome is null or { Status: ApplyStatus.PartitionsChanged or ApplyStatus.UnknownTopic })
+            else if (result.Outcome is null or { IsStored: true } or { Status: ApplyStatus.PartitionsChanged or ApplyStatus.UnknownTopic })
             {
                 // Another leader may do it, or this one, who looks again what there is.
                 part.Places.ForEach(_schedule.Put);

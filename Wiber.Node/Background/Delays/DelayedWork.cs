@@ -83,9 +83,9 @@ internal sealed class DelayedWork(MessageBroker broker, DelayTally tally)
 
     /// <summary>
     /// For each of some ids, finds the delayed message that would be delivered to a topic with it: the first one due. A delayed job
-    /// needs no search, because its topic has its id.
+    /// needs no search, because its topic has its id. With <paramref name="firstSent"/>, it finds the first one that was stored.
     /// </summary>
-    public (string Id, long Offset)[] FindMessages(string topic, IReadOnlySet<string> ids)
+    public (string Id, long Offset)[] FindMessages(string topic, IReadOnlySet<string> ids, bool firstSent = false)
     {
         if (ids.Count == 0 || broker.FindTopic(PlannedDelivery.WaitingTopic) is not { } waiting)
         {
@@ -97,7 +97,7 @@ internal sealed class DelayedWork(MessageBroker broker, DelayTally tally)
             .. ListCandidates(topic, waiting.Number, ids)
                 .Select(message => (message.Offset, Delivery: FindDelivery(message, topic)))
                 .Where(each => each.Delivery?.Id is { } id && ids.Contains(id))
-                .OrderBy(each => each.Delivery!.Time).ThenBy(each => each.Offset)
+                .OrderBy(each => firstSent ? default : each.Delivery!.Time).ThenBy(each => each.Offset)
                 .Select(each => (Id: each.Delivery!.Id!, each.Offset))
                 .DistinctBy(each => each.Id),
         ];

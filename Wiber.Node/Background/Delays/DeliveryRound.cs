@@ -23,6 +23,7 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
 
     private readonly Dictionary<(string Topic, int Partition), DeliveryPart> _parts = [];
     private readonly Dictionary<string, TopicDescription?> _topics = [];
+    private readonly KeyRouter _keys = new(broker);
     private ReadResult? _page;
     private long _pageFrom;
     private int _count;
@@ -42,6 +43,9 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
 
     /// <summary>Messages without a key whose topic has become compacted. In a batch they would get the others rejected too.</summary>
     public List<DuePlace> Keyless { get; } = [];
+
+    /// <summary>Tombstones whose keys cannot be found until their topic is indexed.</summary>
+    public List<DuePlace> Unindexed { get; } = [];
 
     /// <summary>Adds a message, unless it was delivered or cancelled before.</summary>
     public void Add(DuePlace place)
@@ -69,6 +73,12 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
         if (topic.Config.Compaction is not null && !message.Has(MessageFields.Key))
         {
             Keyless.Add(place);
+            return;
+        }
+
+        if (message.IsPayloadNull && topic.Config.FollowsKeys && broker.CountUnindexed(topic.Name) > 0)
+        {
+            Unindexed.Add(place);
             return;
         }
 
@@ -108,7 +118,7 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
     {
         int partitions = topic.Partitions.Count;
         int partition = chosen ?? (message.Has(MessageFields.Key)
-            ? KeyPartition.Of(message.Key, partitions, topic.Config.KeyHash)
+            ? _keys.Choose(topic.Name, topic.Config, message.Key)
             : (int)(offset % partitions));
         if (!_parts.TryGetValue((topic.Name, partition), out DeliveryPart? part))
         {

@@ -40,7 +40,12 @@ internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<S
             if (disk.Take(proposals.Sum(proposal => (long)proposal.Record.Length)) is null)
             {
                 _retryUs = 0;
-                yield return new ProposalBatch(proposals);
+                var runs = new ProposalBatch(proposals);
+                yield return runs;
+                if (runs.Results.SelectMany(result => broker.PlanOutdated(result.Outcome)).ToArray() is [_, ..] deletions)
+                {
+                    yield return ProposalBatch.Of(deletions);
+                }
             }
         }
     }
@@ -92,7 +97,7 @@ internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<S
         long nextUs = calendar.FindUnpublished(schedule, dueUs);
         return definition.SkipsIfUnfinished && broker.Jobs.ListUnfinishedRuns(schedule).Length > 0
             ? Proposal.Of(EntryKind.Command, new SkipOccurrence(schedule.Name, schedule.Version, nextUs).Encode())
-            : ScheduledRun.Encode(schedule, config, dueUs, nextUs);
+            : ScheduledRun.Encode(schedule, config, dueUs, nextUs, choose: new KeyRouter(broker).Choose);
     }
 
     private Proposal Fail(StoredSchedule schedule, string problem)

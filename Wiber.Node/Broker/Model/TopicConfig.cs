@@ -42,6 +42,9 @@ internal sealed record TopicConfig(
     /// <summary>Whether the key hash or a Kafka config is set, which requires <see cref="ClusterFeature.TopicOptions"/>.</summary>
     public bool HasOptions => KeyHash != KeyHashKind.Crc32C || Kafka.Text.Length > 0;
 
+    /// <summary>Whether a key's value can be in another partition than its hash selects, so that a write must look it up.</summary>
+    public bool FollowsKeys => Compaction is not null && Partitions > 1;
+
     /// <summary>Whether something is removed by its age or amount.</summary>
     public bool HasRetention =>
         (RetentionMs > 0 || RetentionBytes > 0 || RetentionMessages > 0) && Compaction is not { HasRetention: false };

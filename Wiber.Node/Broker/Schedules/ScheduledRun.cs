@@ -52,14 +52,18 @@ internal readonly record struct ScheduledRun(string Name, string Id, LogIndex Ve
     /// <param name="dueUs">The occurrence to publish.</param>
     /// <param name="nextUs">See <see cref="NextUs"/>.</param>
     /// <param name="runId">Replaces the time in the message id.</param>
-    public static Proposal Encode(StoredSchedule schedule, TopicConfig config, long dueUs, long nextUs, string? runId = null)
+    /// <param name="choose">Returns the partition of a topic's key; null uses its hash.</param>
+    public static Proposal Encode(
+        StoredSchedule schedule, TopicConfig config, long dueUs, long nextUs, string? runId = null,
+        Func<string, TopicConfig, MessageField, int>? choose = null)
     {
         string time = DateTime.UnixEpoch.AddTicks(dueUs * TimeSpan.TicksPerMicrosecond).ToString("s", CultureInfo.InvariantCulture) + "Z";
         string id = $"{schedule.Name}@{runId ?? time}";
         MessageView message = schedule.Definition.OpenMessage();
         MessageHeader[] headers = [.. message.Headers.ToArray(), new(NameHeader, schedule.Name), new(TimeHeader, time)];
         MessageContent content = StoredContent.With(message, id, headers);
-        int partition = KeyPartition.Of(content.Key.IsPresent ? content.Key : content.Id, config.Partitions, config.KeyHash);
+        MessageField key = content.Key.IsPresent ? content.Key : content.Id;
+        int partition = choose?.Invoke(schedule.Definition.Topic, config, key) ?? KeyPartition.Of(key, config.Partitions, config.KeyHash);
         var writer = new MessageBatchWriter();
         writer.Begin(schedule.Definition.Topic, partition, sequence: (ulong)nextUs, chosenOutOf: config.Partitions);
         Invariant.Require(writer.TryAdd(content, out _));

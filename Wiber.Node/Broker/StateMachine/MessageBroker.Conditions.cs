@@ -22,14 +22,7 @@ internal sealed partial class MessageBroker
             return KeyWitness.None;
         }
 
-        List<KeyPlace> latest;
-        lock (_applyGate)
-        {
-            // A snapshot may have replaced the topic, or an entry disabled compaction.
-            bool isIndexed = _state.Topics.Find(topic.Number) == topic && topic.Partitions.All(each => each.HasKeyIndex);
-            latest = isIndexed ? _state.Keys.FindAll(topic.Partitions, batch.Current.Key) : [];
-        }
-
+        List<KeyPlace> latest = FindLatest(topic, batch.Current.Key);
         int partition = batch.Partition;
         if (latest.TrueForAll(each => each.Partition == partition))
         {

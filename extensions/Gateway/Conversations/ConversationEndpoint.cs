@@ -25,6 +25,7 @@ internal sealed class ConversationEndpoint(GatewayContext gateway)
         OutgoingMessage message = OutgoingMessage.Text(ConversationText.Compose(said.Sender, said.Message)) with
         {
             Id = id,
+            KeepFirst = true,
             Sender = sender.Length == 0 ? null : sender,
         };
         PublishAnswer answer = await gateway.Client.PublishAsync(topic, message, cancellationToken: context.RequestAborted);

@@ -69,8 +69,9 @@ public sealed class RequestTests(SingleNode node) : IClassFixture<SingleNode>, I
         Message second = await restarted.RequestAsync("retried", request, options);
 
         Assert.Equal((first.Id, "tea!"), (second.Id, second.GetText()));
-        WiberApiException other = await TimeOutAsync("retried", OutgoingMessage.Text("coffee") with { Id = request.Id }, options);
-        Assert.Equal(WiberErrorCodes.NoAnswer, other.Code);
+        WiberApiException other = await Assert.ThrowsAsync<WiberApiException>(
+            () => _client.RequestAsync("retried", OutgoingMessage.Text("coffee") with { Id = request.Id }, options));
+        Assert.Equal(WiberErrorCodes.IdConflict, other.Code);
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => worker);
     }

@@ -57,7 +57,7 @@ public sealed class ManyJobsTests(SingleNode node) : IClassFixture<SingleNode>, 
     }
 
     [Fact]
-    public async Task A_start_warns_of_an_id_that_went_with_an_earlier_queue()
+    public async Task A_start_reports_an_id_that_went_with_an_earlier_queue()
     {
         await _client.CreateQueueAsync(_queue);
         await RunAsync($"queue start {_queue} job --id ana");

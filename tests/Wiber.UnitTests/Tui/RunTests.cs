@@ -354,7 +354,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         Assert.True((await _client.PublishAsync("early", job with { Delay = TimeSpan.FromDays(1) })).Cancelled);
         foreach (string delay in (string[])["", ",\"delayMs\":86400000"])
         {
-            string lines = string.Concat(Enumerable.Repeat($"{{\"id\":\"bad\",\"payload\":\"x\"{delay}}}\n", 200));
+            string lines = string.Concat(Enumerable.Repeat($"{{\"id\":\"bad\",\"payload\":\"exit|1\"{delay}}}\n", 200));
             ConsoleRun many = await ConsoleRun.OfAsync(["send", "early", "--ndjson", "-c", _config], lines);
             Assert.Contains(delay == "" ? "200 messages will not run" : "cancel the message before", many.Error, StringComparison.Ordinal);
         }

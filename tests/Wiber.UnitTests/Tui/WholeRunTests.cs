@@ -96,7 +96,7 @@ public sealed class WholeRunTests(SingleNode node) : IClassFixture<SingleNode>, 
     }
 
     [Fact]
-    public async Task A_start_warns_of_an_id_that_belongs_to_a_deleted_queue()
+    public async Task A_start_fails_for_an_id_that_belongs_to_a_deleted_queue()
     {
         await RunAsync("queue start NAME-rows a --id old");
         Assert.DoesNotContain(
@@ -107,6 +107,23 @@ public sealed class WholeRunTests(SingleNode node) : IClassFixture<SingleNode>, 
         ConsoleRun repeated = await RunAsync("queue start NAME-rows a --id old");
 
         Assert.Contains("which the queue will not run", repeated.Error, StringComparison.Ordinal);
+        Assert.Equal(1, repeated.ExitCode);
+    }
+
+    [Theory]
+    [InlineData("send NAME-rows")]
+    [InlineData("queue start NAME-rows")]
+    public async Task An_id_with_another_payload_fails_after_the_other_lines_are_stored(string command)
+    {
+        string lines = """{"id":"a","payload":"2"}""" + "\n" + string.Concat(Enumerable.Repeat("""{"payload":"x"}""" + "\n", 3_000));
+        await RunAsync($"{command} 1 --id a");
+
+        ConsoleRun[] failed = [await RunAsync($"{command} 2 --id a"), await RunAsync($"{command} --ndjson", lines)];
+        ConsoleRun[] silent = [await RunAsync($"{command} 1 --id a"), await RunAsync($"{command} 2 --id a --keep-first")];
+
+        Assert.All(failed, run => Assert.True(run.ExitCode == 1 && run.Error.Contains("--keep-first", StringComparison.Ordinal), run.Error));
+        Assert.All(silent, run => Assert.Equal((0, ""), (run.ExitCode, run.Error)));
+        Assert.Equal(3_001, (await _client.GetTopicAsync($"{_name}-rows")).MessageCount);
     }
 
     [Theory]

@@ -2,6 +2,7 @@ using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Background.Delays;
@@ -86,6 +87,40 @@ internal sealed class DelayedMessages(
         PublishResult result = await publisher.StoreAsync(Caller.Cluster, topic, batch, ProposalAcks.Quorum);
         return PublishProblems.RequireApplied(leadership, result, request)[0] is { IsStored: true } outcome
             && (!outcome[0].Duplicate || (broker.FindMessageById(topic.Name, id) is { } stored && IsDueAt(stored, planned.Time)));
+    }
+
+    /// <summary>
+    /// Compares new delayed messages with the earlier ones that wait with their ids, and deletes all whose original has another
+    /// payload. They would otherwise replace it if they are due first.
+    /// </summary>
+    /// <exception cref="ProblemException">The deletion was not confirmed.</exception>
+    public async Task DeleteConflictsAsync(HttpContext context, string topic, ApplyOutcome stored, int part, Originals originals)
+    {
+        string?[] ids = new string?[stored.Count];
+        for (MessageBatchReader batch = stored.OpenBatch(); batch.MoveNext();)
+        {
+            ids[batch.Position] = PlannedDelivery.Find(batch.Current.Headers.ToArray(), out _)?.Id;
+        }
+
+        Dictionary<string, long> first = work.FindMessages(topic, ids.OfType<string>().ToHashSet(), firstSent: true).ToDictionary();
+        (int, long)? FindEarlier(string? id, int position) =>
+            id is not null && first.TryGetValue(id, out long offset) && offset < stored[position].Offset ? (0, offset) : null;
+        originals.LoadDelayed(stored.Topic, stored, part, [.. ids.Select(FindEarlier)]);
+        int[] conflicts = [.. Enumerable.Range(0, ids.Length).Where(position => originals.PayloadDiffers(part, position))];
+        try
+        {
+            foreach (int[] chunk in conflicts.Chunk(AdoptionsInFlightMax))
+            {
+                IEnumerable<StoredMessage> messages =
+                    chunk.Select(position => broker.FindMessage(stored.Topic, 0, stored[position].Offset)).OfType<StoredMessage>();
+                await DeleteAsync(context, () => Task.FromResult(messages), Caller.Cluster);
+            }
+        }
+        catch (ProblemException)
+        {
+            // The deletion's own status would claim that the request stored nothing.
+            throw new ProblemException(PublishProblems.OutcomeUnknown());
+        }
     }
 
     /// <summary>Deletes and returns the messages that <paramref name="find"/> returns. No message is delivered in between.</summary>

@@ -128,7 +128,7 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
         await _admin.Client.RetryJobsAsync(split, [new JobRange { Topic = split, Partition = 0, Offset = 0 }]);
         await _admin.LeaseAsync(split);
 
-        JsonElement again = await _admin.StartAsync(rows, parent, "1", "9", "ana", "3");
+        JsonElement again = (await _admin.StartAsync(rows, parent, "1", "9", "ana", "3")).GetProperty("results");
 
         Assert.Equal(
             ["0 duplicate", "1 duplicate payloadDiffers", "2 duplicate", "3"],
@@ -170,7 +170,7 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
         await _admin.Client.RetryJobsAsync(split, [new JobRange { Topic = split, Partition = 0, Offset = 0 }]);
         await _admin.LeaseAsync(split);
 
-        JsonElement again = await _admin.StartAsync(rows, $"parent={split}/night", "1", "9");
+        JsonElement again = (await _admin.StartAsync(rows, $"parent={split}/night", "1", "9")).GetProperty("results");
 
         Assert.Equal([false, true], again.EnumerateArray().Select(result => result.TryGetProperty("payloadDiffers", out _)));
     }

@@ -34,6 +34,7 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
     {
         [nameof(NodeStatus)] = ["awaitsSnapshot"],
         [nameof(BatchPublishAnswer)] = ["offsets", "partitions"],
+        [nameof(Wiber.Client.Api.Problem)] = ["results"],
     };
 
     private static IEnumerable<string> Codes => typeof(ProblemCode)

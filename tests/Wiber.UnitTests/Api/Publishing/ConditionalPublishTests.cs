@@ -65,7 +65,7 @@ public sealed class ConditionalPublishTests(SingleNode node) : IClassFixture<Sin
         await AssertRejectedAsync("condition_failed", () => _client.PublishAsync(_topic, Create));
         await _client.PublishAsync(_topic, Plain with { ExpectedOffset = 0, Payload = default, IsPayloadNull = true }, partition: 0);
 
-        Assert.NotEqual(0, (await _client.PublishAsync(_topic, Create)).Partition);
+        Assert.Equal(0, (await _client.PublishAsync(_topic, Create)).Partition);
     }
 
     [Fact]

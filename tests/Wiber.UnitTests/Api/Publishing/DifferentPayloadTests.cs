@@ -1,14 +1,20 @@
+using System.Net;
+using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Publishing;
 using Wiber.Client.Security;
 using Wiber.UnitTests.Api.Security;
 using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Api.Publishing;
 
-/// <summary>A sender learns that its payload is discarded because an earlier message has the id.</summary>
+/// <summary>An id that belongs to another payload is an error, unless the sender keeps the first message.</summary>
 public sealed class DifferentPayloadTests(GuardedNode node) : IClassFixture<GuardedNode>
 {
+    private static readonly OutgoingMessage First = OutgoingMessage.Text("first") with { Id = "a" };
+    private static readonly OutgoingMessage Second = OutgoingMessage.Text("second") with { Id = "a" };
+
     [Theory]
     [InlineData("a", "a", false)]
     [InlineData("a", "b", true)]
@@ -20,7 +26,7 @@ public sealed class DifferentPayloadTests(GuardedNode node) : IClassFixture<Guar
     public async Task Single_batched_and_delayed_messages_are_compared(string first, string second, bool differs)
     {
         using WiberClient client = Connect(node.TokenOf(ApiRole.Write));
-        OutgoingMessage again = OutgoingMessage.Text(second) with { Id = Guid.NewGuid().ToString() };
+        OutgoingMessage again = OutgoingMessage.Text(second) with { Id = Guid.NewGuid().ToString(), KeepFirst = true };
         Assert.False((await client.PublishAsync("compared", OutgoingMessage.Text(first) with { Id = again.Id })).PayloadDiffers);
 
         Assert.Equal(differs, (await client.PublishAsync("compared", again)).PayloadDiffers);
@@ -37,7 +43,106 @@ public sealed class DifferentPayloadTests(GuardedNode node) : IClassFixture<Guar
         await client.PublishAsync("resent", rows);
         rows[4_321] = OutgoingMessage.Text("corrected") with { Id = "r4321" };
 
-        Assert.Equal("r4321", Assert.Single(await client.PublishAsync("resent", rows), result => result.PayloadDiffers).Id);
+        WiberApiException error = await AssertConflictAsync(() => client.PublishAsync("resent", rows));
+        Assert.Equal("r4321", Assert.Single(error.Results, result => result.PayloadDiffers).Id);
+    }
+
+    [Fact]
+    public async Task Every_way_to_publish_fails_and_stores_the_other_messages()
+    {
+        using WiberClient client = Connect(node.TokenOf(ApiRole.Admin));
+        await client.CreateQueueAsync("ways");
+        await using var publisher = new TopicPublisher(client, "ways");
+        await client.PublishAsync("ways", First);
+
+        // The later of these use the pipelined connection.
+        for (int i = 0; i < 50; i++)
+        {
+            Assert.False((await AssertConflictAsync(() => client.PublishAsync("ways", Second))).MayBeStored);
+            await AssertConflictAsync(() => client.StartJobAsync("ways", Second));
+        }
+
+        await AssertConflictAsync(() => client.StartJobAsync("ways", Second with { Delay = TimeSpan.FromHours(1) }));
+        await AssertConflictAsync(() => client.RequestAsync("ways", Second));
+        WiberApiException list = await AssertConflictAsync(() => client.PublishAsync("ways", [Second, "1"]));
+        WiberApiException batch = await AssertConflictAsync(() => client.PublishBatchAsync("ways", 0, [Second, "2"]));
+        Task<PublishAnswer>[] shared = [.. ((OutgoingMessage[])["3", "4", Second, "5"]).Select(each => publisher.PublishAsync(each))];
+        await AssertConflictAsync(() => shared[2]);
+        await Task.WhenAll(shared[0], shared[1], shared[3]);
+
+        Assert.All([list, batch], error => Assert.True(error is { MayBeStored: true, Results: [{ PayloadDiffers: true }, { PayloadDiffers: false }] }));
+        Assert.Equal(0, (await client.PublishBatchAsync("ways", 0, [First, Second with { KeepFirst = true }])).StoredCount);
+        Assert.Equal(6, (await client.GetTopicAsync("ways")).MessageCount);
+    }
+
+    [Fact]
+    public async Task A_conditional_message_with_a_used_id_is_compared()
+    {
+        using WiberClient client = Connect(node.TokenOf(ApiRole.Admin));
+        await client.CreateTopicAsync(new NewTopic { Topic = "locks", CleanupPolicy = CleanupPolicies.Compact });
+        OutgoingMessage create = First with { Key = "k", ExpectedOffset = OutgoingMessage.NoValue };
+        await client.PublishAsync("locks", create);
+
+        Assert.True((await client.PublishAsync("locks", create)).Duplicate);
+        await AssertConflictAsync(() => client.PublishAsync("locks", create with { Payload = Second.Payload }));
+    }
+
+    [Fact]
+    public async Task A_delayed_message_does_not_replace_one_that_waits_with_its_id()
+    {
+        using WiberClient client = Connect(node.TokenOf(ApiRole.Admin));
+        await client.PublishAsync("later", First with { Delay = TimeSpan.FromDays(2) });
+        OutgoingMessage sooner = Second with { Delay = TimeSpan.FromDays(1) };
+
+        await AssertConflictAsync(() => client.PublishAsync("later", sooner));
+        Assert.True((await client.PublishAsync("later", sooner with { KeepFirst = true })).Duplicate);
+
+        var filter = new MessageFilter { Headers = new Dictionary<string, string> { [PlannedDeliveryHeaders.Topic] = "later" } };
+        FetchAnswer waiting = await client.FetchAsync(PlannedDelivery.WaitingTopic, FetchStart.Earliest, filter: filter);
+        Assert.Equal("first", Assert.Single(waiting.Messages).GetText());
+    }
+
+    [Fact]
+    public async Task Http_fails_with_the_result_of_each_message_even_through_a_relay()
+    {
+        const string Path = "/v1/topics/plain/messages";
+        const string Body = """[{"id":"a","payload":"second"},{"id":"b","payload":"other"}]""";
+        using WiberClient client = Connect(node.TokenOf(ApiRole.Write));
+        await client.PublishAsync("plain", First);
+        using var content = new StringContent(Body);
+
+        using HttpResponseMessage direct = await node.Http.PostAsync(new Uri(Path, UriKind.Relative), content);
+        using HttpResponseMessage relayed = await client.RelayAsync(
+            new RelayRequest { Method = HttpMethod.Post, PathAndQuery = Path, Body = await content.ReadAsByteArrayAsync() });
+        using HttpResponseMessage kept = await node.Http.PostAsync(new Uri($"{Path}?keepFirst=true", UriKind.Relative), content);
+
+        Assert.Equal(HttpStatusCode.OK, kept.StatusCode);
+        foreach (HttpResponseMessage response in (HttpResponseMessage[])[direct, relayed])
+        {
+            var problem = JsonElement.Parse(await response.Content.ReadAsStringAsync());
+            Assert.Equal((HttpStatusCode.Conflict, "id_conflict"), (response.StatusCode, problem.GetProperty("code").GetString()));
+            Assert.Equal(
+                [(0, true), (1, false)],
+                problem.GetProperty("results").EnumerateArray()
+                    .Select(each => (each.GetProperty("offset").GetInt32(), each.TryGetProperty("payloadDiffers", out _))));
+        }
+    }
+
+    [Theory]
+    [InlineData("tenant", true)]
+    [InlineData("traceparent", false)]
+    [InlineData("wiber-job-origin", false)]
+    public async Task Children_are_compared_by_the_headers_of_their_sender(string header, bool differs)
+    {
+        using WiberClient client = Connect(node.TokenOf(ApiRole.Admin));
+        await client.CreateQueueAsync(header);
+        await client.StartJobAsync(header, First);
+        await client.StartChildrenAsync(header, $"{header}/a", [First with { HeaderList = [new("same", "1"), new(header, "ana")] }]);
+
+        Exception? error = await Record.ExceptionAsync(
+            () => client.StartChildrenAsync(header, $"{header}/a", [First with { HeaderList = [new(header, "bo"), new("same", "1")] }]));
+
+        Assert.Equal(differs ? WiberErrorCodes.RunConflict : null, ((WiberApiException?)error)?.Code);
     }
 
     [Fact]
@@ -50,6 +155,13 @@ public sealed class DifferentPayloadTests(GuardedNode node) : IClassFixture<Guar
 
         PublishAnswer[] results = [await client.PublishAsync("pins", guess), .. await client.PublishAsync("pins", [guess, guess])];
         Assert.All(results, result => Assert.True(result is { Duplicate: true, PayloadDiffers: false }));
+    }
+
+    private static async Task<WiberApiException> AssertConflictAsync(Func<Task> publish)
+    {
+        WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(publish);
+        Assert.Equal(WiberErrorCodes.IdConflict, error.Code);
+        return error;
     }
 
     private WiberClient Connect(string token) => new([node.Http.BaseAddress!], LongTimeouts.Client with { Token = token });

@@ -49,7 +49,7 @@ public sealed class DelayedJobTests(SingleNode node) : IClassFixture<SingleNode>
         await _client.CreateQueueAsync(_queue);
         JobHandle first = await _client.StartJobAsync(_queue, Tomorrow with { Id = "delayed" });
         await _client.StartJobAsync(_queue, Tomorrow with { Id = "immediate", Delay = null });
-        OutgoingMessage moved = OutgoingMessage.Text("moved") with { Id = "delayed", Delay = TimeSpan.FromDays(5) };
+        OutgoingMessage moved = OutgoingMessage.Text("moved") with { Id = "delayed", KeepFirst = true, Delay = TimeSpan.FromDays(5) };
 
         IReadOnlyList<JobHandle> again = await _client.StartJobsAsync(_queue, [moved, Tomorrow with { Id = "immediate" }]);
         await first.CancelAsync();
@@ -68,17 +68,17 @@ public sealed class DelayedJobTests(SingleNode node) : IClassFixture<SingleNode>
         await _client.CreateQueueAsync(_queue);
         await _client.PublishAsync($"{_queue}-other", Tomorrow with { Id = "new" });
         IReadOnlyList<PublishAnswer> sent = await _client.PublishAsync(
-            _queue, [OutgoingMessage.Text("later") with { Id = "ana", Delay = TimeSpan.FromDays(2) }, Tomorrow with { Id = "ana" }]);
+            _queue, [Tomorrow with { Id = "ana", Delay = TimeSpan.FromDays(2) }, Tomorrow with { Id = "ana" }]);
         await TestCluster.WaitUntilAsync(
             async () => !isCounted || (await _client.GetGroupAsync(_queue)).Jobs!.Postponed == 2, "the messages to be counted");
-        OutgoingMessage second = OutgoingMessage.Text("second") with { Delay = days * TimeSpan.FromDays(1) };
+        OutgoingMessage second = OutgoingMessage.Text("second") with { Delay = days * TimeSpan.FromDays(1), KeepFirst = true };
 
         IReadOnlyList<JobHandle> again = await _client.StartJobsAsync(_queue, [second with { Id = "ana" }, second with { Id = "new" }]);
 
         Assert.Equal([(true, true), (false, false)], again.Select(job => (job.Published.Duplicate, job.Published.PayloadDiffers)));
         QueueJob job = await again[0].GetAsync();
         Assert.Equal(("postponed", "call", sent[1].DeliverAt), (job.State, job.Preview, job.NextRetry));
-        Assert.Equal(["call", "later"], (await _client.GetJobsAsync(_queue, id: "ana")).Jobs.Select(each => each.Preview));
+        Assert.Equal(["call", "call"], (await _client.GetJobsAsync(_queue, id: "ana")).Jobs.Select(each => each.Preview));
     }
 
     [Fact]

@@ -72,7 +72,7 @@ public sealed class JobStartTests(SingleNode node) : IClassFixture<SingleNode>, 
         await OpenConnectionAsync();
         await _client.PublishAsync(_queue, OutgoingMessage.Text("later") with { Id = "a", Delay = TimeSpan.FromDays(1) });
 
-        JobHandle job = await _client.StartJobAsync(_queue, OutgoingMessage.Text("now") with { Id = "a" });
+        JobHandle job = await _client.StartJobAsync(_queue, OutgoingMessage.Text("now") with { Id = "a", KeepFirst = true });
 
         Assert.Equal((true, "postponed"), (job.Published.Duplicate, (await job.GetAsync()).State));
     }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Hosting;
@@ -63,7 +64,9 @@ public sealed class JobStarterTests(SingleNode node) : HostedJobBench(node)
 
         Assert.Equal((WiberErrorCodes.RunConflict, WiberErrorCodes.RunConflict), (child.Code, followUp.Code));
         Assert.NotNull(await jobs.GetJobAsync(Queue, "p/2"));
-        Assert.True((await jobs.StartAsync(Queue, 1, id: "p")).Published is { Duplicate: true, PayloadDiffers: true });
+        Assert.Equal(WiberErrorCodes.IdConflict, (await Assert.ThrowsAsync<WiberApiException>(() => jobs.StartAsync(Queue, 1, id: "p"))).Code);
+        JobHandle kept = await jobs.StartMessageAsync(Queue, new TopicMessage<int>(1) { Id = "p", KeepFirst = true });
+        Assert.True(kept.Published is { Duplicate: true, PayloadDiffers: true });
     }
 
     [Theory]
