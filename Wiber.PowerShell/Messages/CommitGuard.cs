@@ -88,7 +88,7 @@ internal sealed class CommitGuard : IDisposable
     {
         if (_errors?.FindFirst() is { } error)
         {
-            return $"the pipeline wrote an error: {error}";
+            return $"the pipeline wrote an error: {error} (if that is expected, catch it, or give its command -ErrorAction Ignore)";
         }
 
         if (_dryRun is not null)

@@ -71,7 +71,8 @@ internal static class CommitPlan
         int lastWorker = stages.FindLastIndex(each => each.Processes);
         if (lastWorker < 0)
         {
-            bool isStored = parameters.Contains("OutVariable") || stages.Exists(each => each.Name == "Tee-Object");
+            bool isStored = parameters.Contains("OutVariable")
+                || stages.Exists(each => each.Name is "Tee-Object" or "Set-Variable" or "New-Variable");
             if (isStored || !(stages.Exists(each => each.Name is "Out-Default" or "Out-Null") || CallSite.IsRedirected(calls[^1])))
             {
                 return "the messages go into a variable, parentheses, a foreach statement or the calling program, unprocessed";
@@ -151,9 +152,11 @@ internal static class CommitPlan
             "Where-Object" or "Select-String" or "Get-Unique" or "Add-Member" or "Write-Output" or "Out-Default" or "Out-Null" => filter,
             "Format-Table" or "Format-List" or "Format-Wide" or "Format-Custom" => filter with { Streams = !Has("AutoSize") },
             "Out-String" => filter with { Streams = Has("Stream") },
-            "Sort-Object" or "Group-Object" or "Get-Random" or "Join-String" => filter with { Streams = false },
-            { } converter when converter.StartsWith("Convert", StringComparison.Ordinal) => filter with { Streams = false },
-            _ => stage,
+            null or "Add-Content" or "Set-Content" => stage,
+            _ when cmdlet.Verb is "Export" or "Out" or "Write" or "Send" or "Invoke" or "Measure" or "Copy" or "Move" or "Remove" => stage,
+
+            // Any other built-in cmdlet may only pass on or store the messages.
+            _ => filter with { Streams = false },
         };
     }
 

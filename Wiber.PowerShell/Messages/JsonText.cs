@@ -4,6 +4,7 @@ using System.Management.Automation;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Messages;
 
@@ -24,11 +25,11 @@ internal static class JsonText
     /// <summary>Records the text of a whole payload.</summary>
     public static object? AttachSource(object? payload, string text)
     {
-        // All empty arrays are one instance, unless they are cloned.
-        payload = payload is Array { Length: 0 } empty ? empty.Clone() : payload;
-        if (payload is PSObject { BaseObject: PSCustomObject } or ICollection)
+        // This also copies an array, so that empty ones are not the same instance.
+        payload = JsonPayload.From(payload);
+        if (Argument.Base(payload) is (JsonPayload or ICollection) and var plain)
         {
-            Sources.Add(payload, text);
+            Sources.Add(plain, text);
         }
 
         return payload is Array ? Attach(new PSObject(payload)) : payload;

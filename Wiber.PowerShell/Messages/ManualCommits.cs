@@ -10,7 +10,8 @@ namespace Wiber.PowerShell.Messages;
 /// </summary>
 /// <param name="consumer">The consumer.</param>
 /// <param name="open">Opens a client of the cluster.</param>
-internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> open)
+/// <param name="session">The session whose sent messages must be acknowledged before a commit.</param>
+internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> open, Guid session)
 {
     // Never disposed, because any commit may be the last. Its connections close when they are idle.
     private readonly Lazy<WiberClient> _client = new(open);
@@ -64,6 +65,7 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
         }
 
         await _left.Task.ConfigureAwait(false);
+        await OpenSenders.FlushAsync(session, CancellationToken.None).ConfigureAwait(false);
         long finished = owner?.Finished.Finish(message.Offset, message.Offset + 1) ?? 0;
         if (owner is null || finished <= message.Offset)
         {

@@ -117,8 +117,10 @@ internal static class MessageEdits
         (null, _) => received is null,
         (InvalidJson invalid, InvalidJson other) => invalid.ToString() == other.ToString(),
         ({ } plain, byte[] bytes) => PayloadWriter.FindBytes(plain)?.AsSpan().SequenceEqual(bytes) is true,
-        (PSCustomObject, PSCustomObject) => AreEqual(Flatten(PSObject.AsPSObject(value)), Flatten(PSObject.AsPSObject(received))),
-        (IDictionary table, IDictionary other) => AreEqual(table.Keys, other.Keys) && AreEqual(table.Values, other.Values),
+        (PSCustomObject or JsonPayload, PSCustomObject or JsonPayload) =>
+            AreEqual(Flatten(PSObject.AsPSObject(value)), Flatten(PSObject.AsPSObject(received))),
+        (IDictionary table, IDictionary other) =>
+            AreEqual(table.Keys, other.Keys) && AreEqual(table.Values, other.Values) && !AddedProperties.Of(table).Any(),
         (ICollection list and not IDictionary, ICollection other and not IDictionary) =>
             list.Count == other.Count && list.Cast<object?>().Zip(other.Cast<object?>(), AreEqual).All(isEqual => isEqual),
         ({ } plain, var other) => plain.Equals(other),

@@ -100,18 +100,6 @@ internal sealed class MessageRow
     /// <summary>The name of a single column of text; null if there are more, or it is something else.</summary>
     public string? OnlyColumn => _cells?.Count == 1 && _cells.Values.Single() is { Value: null or string } only ? only.Name : null;
 
-    /// <summary>The properties that are neither a field nor, in a copy of a stored message, its position.</summary>
-    public IEnumerable<string> Rest
-    {
-        get
-        {
-            bool isCopy = (Has(nameof(Message.Topic)) && Has(nameof(Message.Offset)))
-                || _whole.TypeNames[0].Contains($"Selected.{typeof(WiberMessage).Namespace}.", StringComparison.Ordinal);
-            HashSet<string> known = isCopy ? Origin : Parts;
-            return (_cells?.Keys ?? _whole.Properties.Select(property => property.Name)).Where(name => !known.Contains(name));
-        }
-    }
-
     /// <summary>A part of the message. An empty cell says nothing.</summary>
     public object? this[string name] =>
         Find(name)?.Value is { } value && !(_cells is not null && Argument.Base(value) is "") ? value : null;
@@ -119,6 +107,26 @@ internal sealed class MessageRow
     /// <summary>The properties of an object; null for what has none that matter: texts, numbers, lists.</summary>
     public static MessageRow? Of(object? input) =>
         Argument.Base(input) is null or string or ValueType or IEnumerable ? null : new MessageRow(PSObject.AsPSObject(input));
+
+    /// <summary>Returns the properties that are neither a field nor, in a copy of a stored message, its position.</summary>
+    /// <param name="topic">The destination. A Topic property that names another one is data.</param>
+    public IEnumerable<string> FindRest(string? topic)
+    {
+        if (_whole.BaseObject is WiberMessage)
+        {
+            return AddedProperties.Of(_whole).Select(property => property.Name).Where(name => !Parts.Contains(name));
+        }
+
+        IEnumerable<string> names = _cells?.Keys ?? _whole.Properties.Select(property => property.Name);
+        if ((Has(nameof(Message.Topic)) && Has(nameof(Message.Offset)))
+            || _whole.TypeNames[0].Contains($"Selected.{typeof(WiberMessage).Namespace}.Wiber", StringComparison.Ordinal))
+        {
+            return names.Where(name => !Origin.Contains(name));
+        }
+
+        IEnumerable<string> rest = names.Where(name => !Parts.Contains(name));
+        return this[nameof(Message.Topic)] is { } own && $"{own}" != topic ? rest.Prepend(nameof(Message.Topic)) : rest;
+    }
 
     public bool Has(string name) => Find(name) is not null;
 

@@ -37,9 +37,10 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
     /// </summary>
     /// <param name="input">The object.</param>
     /// <param name="given">What was given for parts of it; that goes before what the object says.</param>
+    /// <param name="topic">The destination, or null if the command has no such parameter.</param>
     /// <exception cref="CommandException">No message can be made of it.</exception>
     /// <returns>The message; null for an empty line of a table.</returns>
-    public OutgoingMessage? Make(object? input, MessageArguments given)
+    public OutgoingMessage? Make(object? input, MessageArguments given, string? topic)
     {
         MessageRow? row = MessageRow.Of(input);
         if (row?.IsEmptyLine is true)
@@ -50,6 +51,15 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
         OutgoingMessage parts = ReadParts(row, given);
         Message? original = row?.Original;
         bool isReplaced = given.TryGet(PayloadParameter, out object? payload);
+        if (!isReplaced && row is { HasPayload: true } && row.FindRest(topic).ToArray() is { Length: > 0 } rest)
+        {
+            throw CommandException.InvalidArgument(
+                $"the object has a Payload property, so {string.Join(", ", rest)} would not be sent; use -Payload {{ $_ }} to send the whole "
+                + "object, or -Payload { $_.Payload } to send only that property",
+                "An object with a Payload property describes a message, and can have only the fields of one.",
+                input);
+        }
+
         bool hasSamePayload;
         if (!isReplaced && Argument.Base(input) is WiberMessage received)
         {
@@ -101,15 +111,6 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
             throw CommandException.InvalidArgument(
                 "the ExpectedOffset property requires -ExpectedOffset { $_.ExpectedOffset }",
                 "Use -Payload { $_ } to send the whole object.",
-                input);
-        }
-
-        if (row.Rest.ToArray() is { Length: > 0 } rest)
-        {
-            throw CommandException.InvalidArgument(
-                $"the object has a Payload property, so {string.Join(", ", rest)} would not be sent; use -Payload {{ $_ }} to send the whole "
-                + "object, or -Payload { $_.Payload } to send only that property",
-                "An object with a Payload property describes a message, and can have only the fields of one.",
                 input);
         }
 

@@ -1,9 +1,11 @@
 using System.Collections;
+using System.Collections.Specialized;
 using System.Data;
 using System.Globalization;
 using System.Management.Automation;
 using System.Numerics;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Text;
@@ -61,6 +63,8 @@ internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
 
         if (TryWriteScalar(writer, sent ?? OpaqueValues.FindText(plain) ?? plain))
         {
+            AddedProperties.RequireNone(value);
+
             // A number is a string only if it is not finite.
             return !DescribesTypes || plain is null || (plain is double number && double.IsFinite(number))
                 ? null
@@ -87,14 +91,15 @@ internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
         _around.Push(plain!);
         string? types = plain switch
         {
-            IDictionary table => WriteMembers(writer, ReadTable(table), isHashtable: true),
-            DataSet set => WriteMembers(writer, set.Tables.Cast<DataTable>().Select(each => (each.TableName, (object?)each))),
-            DataTable table => WriteItems(writer, table.Rows.Cast<DataRow>().Where(row => row.RowState != DataRowState.Deleted)),
-            DataRow row => WriteMembers(writer, ReadColumns(row.Table, index => row[index])),
-            DataRowView row => WriteMembers(writer, ReadColumns(row.Row.Table, index => row[index])),
-            IDataRecord row and not IEnumerable =>
-                WriteMembers(writer, Enumerable.Range(0, row.FieldCount).Select(i => (row.GetName(i), (object?)row[i]))),
-            IEnumerable many => WriteItems(writer, many),
+            IDictionary table => WriteMembers(writer, ReadTable(table).Concat(ReadAdded(value)), isHashtable: true),
+            DataSet set => WriteMembers(writer, ReadTables(set).Concat(ReadAdded(value))),
+            DataTable table => WriteItems(writer, value, table.Rows.Cast<DataRow>().Where(row => row.RowState != DataRowState.Deleted)),
+            DataRow row => WriteMembers(writer, ReadColumns(row.Table, index => row[index]).Concat(ReadAdded(value))),
+            DataRowView row => WriteMembers(writer, ReadColumns(row.Row.Table, index => row[index]).Concat(ReadAdded(value))),
+            IDataRecord row and not IEnumerable => WriteMembers(
+                writer, Enumerable.Range(0, row.FieldCount).Select(i => (row.GetName(i), (object?)row[i])).Concat(ReadAdded(value))),
+            NameObjectCollectionBase or Array { Rank: > 1 } => throw Reject($"is a {plain.GetType().Name}, which is not a simple list"),
+            IEnumerable many => WriteItems(writer, value, many),
             IDisposable => throw Reject($"is a {plain.GetType().Name}, which is a live resource"),
             _ => WriteMembers(writer, ReadProperties(PSObject.AsPSObject(value))),
         };
@@ -102,8 +107,9 @@ internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
         return types;
     }
 
-    private string? WriteItems(Utf8JsonWriter writer, IEnumerable items)
+    private string? WriteItems(Utf8JsonWriter writer, object? list, IEnumerable items)
     {
+        AddedProperties.RequireNone(list);
         writer.WriteStartArray();
         List<string?>? types = DescribesTypes ? [] : null;
         int i = 0;
@@ -169,10 +175,16 @@ internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
     private static IEnumerable<(string Name, object? Value)> ReadColumns(DataTable table, Func<int, object?> read) =>
         table.Columns.Cast<DataColumn>().Select(column => (column.ColumnName, read(column.Ordinal)));
 
+    private static IEnumerable<(string Name, object? Value)> ReadTables(DataSet set) =>
+        set.Tables.Cast<DataTable>().Select(each => (each.TableName, (object?)each));
+
+    private IEnumerable<(string Name, object? Value)> ReadAdded(object? value) =>
+        AddedProperties.Of(value).Select(each => (each.Name, Read(each)));
+
     private (string Name, object? Value)[] ReadProperties(PSObject value)
     {
         (string, object?)[] members = [.. value.Properties.Where(each => each.IsGettable).Select(each => (each.Name, Read(each)))];
-        return members.Length > 0 || value.BaseObject is PSCustomObject
+        return members.Length > 0 || value.BaseObject is PSCustomObject or JsonPayload
             ? members
             : throw Reject($"is a {value.BaseObject.GetType().Name}, which has no properties");
     }
@@ -242,6 +254,12 @@ internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
                 break;
             case byte[] bytes:
                 writer.WriteBase64StringValue(bytes);
+                break;
+            case JsonElement { ValueKind: not JsonValueKind.Undefined } json:
+                json.WriteTo(writer);
+                break;
+            case JsonNode json:
+                json.WriteTo(writer);
                 break;
             default:
                 return false;

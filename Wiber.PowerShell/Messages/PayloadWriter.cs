@@ -61,6 +61,11 @@ internal sealed class PayloadWriter(bool asJson, int depthMax = ObjectWriter.Dep
             throw CommandException.InvalidArgument(error.Message, CutAdvice, value);
         }
 
+        if (written.ContentType != JsonType)
+        {
+            AddedProperties.RequireNone(value);
+        }
+
         return written.Payload.Length <= MessageBatchLimits.PayloadBytesMax ? written : throw new CommandException(
             new Failure("TooLarge", ErrorCategory.LimitsExceeded, "Split it into smaller messages, or send a reference to the data."),
             $"the payload exceeds the maximum message size of {MessageBatchLimits.PayloadBytesMax:N0} bytes");

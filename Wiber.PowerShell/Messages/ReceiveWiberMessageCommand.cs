@@ -381,7 +381,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         bool isParallel = EngineInternals.FindParallel(CommandRuntime) is not null;
         ClusterConnection connection = Connect();
         GroupConsumer consumer = Join(connection);
-        ManualCommits? commits = ManualCommit ? new ManualCommits(consumer, () => connection.Reopen(warn: null)) : null;
+        ManualCommits? commits = ManualCommit ? new ManualCommits(consumer, () => connection.Reopen(warn: null), _session) : null;
         bool needsStart = (FetchStart?)From == FetchStart.Latest && (ManualCommit || _deferred is not null);
         try
         {

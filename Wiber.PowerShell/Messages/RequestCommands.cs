@@ -232,7 +232,8 @@ public abstract class AnswerCommand : ClusterCommand
                 .Where(part => part.Item2 is not null)
                 .ToDictionary(part => part.Item1, part => part.Item2));
         var template = new MessageTemplate(new PayloadWriter(asJson) { IsJob = IsJob });
-        return template.Make(input, MyInvocation.ExpectingInput ? given.For(input) : given) is { } message
+        string? topic = MyInvocation.BoundParameters.GetValueOrDefault(nameof(Message.Topic)) as string;
+        return template.Make(input, MyInvocation.ExpectingInput ? given.For(input) : given, topic) is { } message
             ? message with { Id = null }
             : null;
     }

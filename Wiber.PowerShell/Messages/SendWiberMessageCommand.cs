@@ -332,7 +332,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         return !IsWanted() ? default : OrRefuse(() =>
         {
             RequireNews();
-            return (ConditionArgument.AddTo(_template!.Make(Subject, given), given), FindLane(ReadPartition(given)));
+            return (ConditionArgument.AddTo(_template!.Make(Subject, given, Topic), given), FindLane(ReadPartition(given)));
         });
     }
 

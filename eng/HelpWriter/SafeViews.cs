@@ -61,7 +61,7 @@ internal static partial class SafeViews
             yield return View(Nest("TableControl/TableRowEntries/TableRowEntry/TableColumnItems", Items("TableColumnItem")));
         }
 
-        if (!existing.Elements("ListControl").Any())
+        if (properties.Length > 0 && !existing.Elements("ListControl").Any())
         {
             yield return View(Nest("ListControl/ListEntries/ListEntry/ListItems", Items("ListItem")));
         }

@@ -22,6 +22,8 @@ BeforeDiscovery {
         { Receive-WiberMessage @from | Save-Reported -ErrorAction SilentlyContinue }
         { Receive-WiberMessage @from | ForEach-Object { try { Get-Item TestDrive:/missing -ErrorAction Stop } catch { $null = $_ }; Save-Order $_ } }
         { Receive-WiberMessage @from | ForEach-Object { Get-Item TestDrive:/missing -ErrorAction SilentlyContinue; Save-Order $_ } }
+        { Receive-WiberMessage @from | ForEach-Object { Get-Missing -ErrorAction Ignore; Save-Order $_ } }
+        { Receive-WiberMessage @from | ForEach-Object { $options = @{ ErrorAction = 'Ignore' }; Get-Item TestDrive:/missing @options; Save-Order $_ } }
         { Receive-WiberMessage @from | ForEach-Object { Save-Rehearsed $_ } }
         { Receive-WiberMessage @from | Save-Rehearsed }
         { Receive-WiberMessage @from | ForEach-Object { $WhatIfPreference = Test-Down $_; Save-Guarded $_ } }
@@ -63,6 +65,8 @@ BeforeDiscovery {
         { $json = Receive-WiberMessage @from | ConvertTo-Json; $json }
         { Receive-WiberMessage @from -OutVariable orders | Out-Null; $orders | Save-Order }
         { Receive-WiberMessage @from | Tee-Object -Variable orders | Out-Null; $orders | Save-Order }
+        { $orders = Receive-WiberMessage @from | Compare-Object -ReferenceObject 1 -PassThru; $orders | Save-Order }
+        { Receive-WiberMessage @from | Set-Variable orders | Out-Default; $orders | Save-Order }
         { Receive-WiberMessage @from -OutBuffer 10 | Save-Order }
         { Get-Order -OutBuffer 10 | Save-Order }
         { Get-Order | Sort-Object Offset | Save-Order }
@@ -89,6 +93,7 @@ BeforeAll {
     Set-Content TestDrive:/save.ps1 'foreach ($order in $input) { if (Test-Down $order) { exit 1 }; Save-Order $order }'
 
     function Test-Down([object] $Order) { $database.IsDown -and $Order.Offset -ge 3 }
+    function Get-Missing { [CmdletBinding()] param() Get-Item TestDrive:/missing }
     function Get-Order { [CmdletBinding()] param() Receive-WiberMessage @from }
     function Save-Order([Parameter(ValueFromPipeline)] [object] $Order) {
         process {
@@ -173,7 +178,7 @@ Describe 'A consumer' {
 
     It 'leaves a job whose block wrote an error' {
         { Receive-WiberMessage orders -Queue $from.Group | Save-Reported -ErrorAction SilentlyContinue } |
-            Should -Throw '*orders`[0`]@3*wrote an error: down' -ErrorId 'NotCommitted,*'
+            Should -Throw '*orders`[0`]@3*wrote an error: down*-ErrorAction Ignore*' -ErrorId 'NotCommitted,*'
         (Receive-WiberMessage orders -Queue $from.Group -ManualCommit).Offset | Should -Be 3, 4, 5
     }
 
@@ -203,6 +208,15 @@ Describe 'A consumer' {
         $letter = Get-WiberDeadLetter doomed
         Get-WiberJob doomed -State Dead | Stop-WiberJob -Confirm:$false
         { $letter | Restore-WiberDeadLetter -ErrorAction Stop } | Should -Throw '*cancelled job*Start-WiberJob'
+    }
+
+    It 'does not commit by hand what it could not forward, after it has left the group' {
+        New-WiberTopic narrow -Partitions 1 | Out-Null
+        $orders = Receive-WiberMessage @from -ManualCommit
+        Invoke-Shape { $orders | ForEach-Object { 'x'; $_.Commit() } | Send-WiberMessage narrow -Partition 9 } | Should -Not -BeNullOrEmpty
+        Get-Committed | Should -Be 0
+        $orders | ForEach-Object { 'x'; $_.Commit() } | Send-WiberMessage narrow
+        Get-Committed | Should -Be 6
     }
 
     It 'finishes only the message that is completed' {

@@ -72,6 +72,36 @@ Describe 'Declared JSON' {
         { $message, $message.Payload | Format-List | Out-String -ErrorAction Stop } | Should -Not -Throw
     }
 
+    It 'is whole in a file, a program and a cmdlet that unwraps it' {
+        $json = "{ `"a`": { `"b`": [1, 2, 3, 4, 5] },  `"c`": `"$('word ' * 100)`" }"
+        $payload = (Get-JsonMessage $json).Payload
+        $payload > TestDrive:/redirected.json
+        (Get-Content TestDrive:/redirected.json -Raw).Trim() | Should -BeExactly $json
+        if (-not $IsWindows) { "$($payload | /bin/cat)".Trim() | Should -BeExactly $json }
+        [Text.Encoding]::UTF8.GetString([Text.Encoding]::UTF8.GetBytes($payload)) | Should -BeExactly $json
+
+        $null = New-WiberTopic posted
+        $uri = "$("$((Get-WiberNode).Uri)".TrimEnd('/'))/v1/topics/posted/messages"
+        $null = Invoke-RestMethod $uri -Method Post -ContentType application/json -Body (Get-JsonMessage '{"payload":"hi"}').Payload
+        (Get-WiberMessage posted).Payload | Should -Be hi
+
+        (Get-JsonMessage "[$json, $json]").Payload > TestDrive:/items.json
+        (Get-Content TestDrive:/items.json | Where-Object { $_ } | ConvertFrom-Json).c | ForEach-Object Length | Should -Be 500, 500
+    }
+
+    It 'has only its own properties, like a custom object' {
+        $payload = (Get-JsonMessage '{ "Name": "ana", "Total": 2 }').Payload
+        $payload | ConvertTo-Json -Compress | Should -BeExactly '{"Name":"ana","Total":2}'
+        $payload | Select-Object * | ConvertTo-Json -Compress | Should -BeExactly '{"Name":"ana","Total":2}'
+        $payload | ConvertTo-Csv | Should -Be '"Name","Total"', '"ana","2"'
+        $payload | Format-Table Total | Out-String | Should -Not -Match ana
+        $payload | & { param([Parameter(ValueFromPipelineByPropertyName)] [int] $Total) process { $Total } } | Should -Be 2
+        (Invoke-Expression 'class Bill { [string] $Name; [int] $Total }; [Bill] $payload').Total | Should -Be 2
+        [Management.Automation.PSSerializer]::Deserialize([Management.Automation.PSSerializer]::Serialize($payload)).Total | Should -Be 2
+        $payload | Add-Member Paid $true
+        $payload | Get-Copy | Should -BeExactly '{"Name":"ana","Total":2,"Paid":true}'
+    }
+
     It 'has the edits of a script in its text, and a copy has its own' {
         $payload = (Get-JsonMessage '{ "a": { "b": 1 } }').Payload
         $copy = $payload.psobject.Copy()
@@ -126,6 +156,42 @@ Describe 'Declared JSON' {
         $message = Get-JsonMessage '{"a":1}'
         { $message | Start-WiberJob forwarded -ErrorAction Stop } | Should -Throw '*ForEach-Object Payload*'
         ($message | ForEach-Object Payload | Start-WiberJob forwarded).Preview | Should -Be '{"a":1}'
+    }
+}
+
+Describe 'An object as JSON' {
+    It 'has the added properties of a row or a hashtable' {
+        $table = [Data.DataTable]::new()
+        $null = $table.Columns.Add('n', [int])
+        $table.Rows.Add(1), @{ n = 1 } | Add-Member Note x -PassThru | Get-Copy | Should -BeExactly (@('{"n":1,"Note":"x"}') * 2)
+    }
+
+    It 'is the value of a JsonElement or a JsonNode' {
+        $json = '{"a":[1]}'
+        @{ b = [Text.Json.JsonDocument]::Parse($json).RootElement }, @{ b = [Text.Json.Nodes.JsonNode]::Parse($json) } | Get-Copy |
+            Should -BeExactly (@("{`"b`":$json}") * 2)
+    }
+
+    It 'is rejected if it would lose data: <Object>' -ForEach @(
+        @{ Expected = 'Note was added to a String'; Object = { 'text' | Add-Member Note x -PassThru } }
+        @{ Expected = 'Note was added to a String'; Object = { @{ a = 'text' | Add-Member Note x -PassThru } } }
+        @{ Expected = 'Note would not be sent'; Object = { Get-JsonMessage '{}' | Add-Member Note x -PassThru } }
+        @{ Expected = 'Topic would not be sent'; Object = { [pscustomobject]@{ Topic = 'sensors/a'; Payload = 'x' } } }
+        @{ Expected = 'is a NameValueCollection'; Object = { @{ a = [Collections.Specialized.NameValueCollection]::new() } } }
+        @{ Expected = 'not a simple list'; Object = { @{ a = [int[,]]::new(2, 2) } } }
+    ) {
+        { & $Object | Get-Copy } | Should -Throw "*$Expected*"
+    }
+
+    It 'is not rejected for the properties that PowerShell adds' {
+        Set-Content TestDrive:/lines.txt line
+        (Get-Content TestDrive:/lines.txt), (Get-Date), (Get-Item TestDrive:/lines.txt), (Start-Job { 'x' } | Receive-Job -Wait -AutoRemoveJob) |
+            Get-Copy | Should -HaveCount 4
+    }
+
+    It 'is a list of one item, if a script block returns it after a comma' {
+        @{ Lines = @(@{ a = 1 }) } | Send-WiberMessage single -Payload { , $_.Lines }
+        (Get-WiberMessage single).GetText() | Should -BeExactly '[{"a":1}]'
     }
 }
 

@@ -423,7 +423,7 @@ Describe 'A changed message' {
             InputObject = { '1' }; Key = 'k'; Sender = 's'; Recipient = 'r'; Headers = @{ a = 1 }; ClientTimestamp = '1h'
             ContentType = 'text/plain'; Delay = '1h'; At = [datetime]::Now.AddHours(1)
         }
-        $others = -split 'Topic PipelineObject Id AsJson Depth Partition ExpectedOffset Acks PassThru Config RequestTimeout Timeout Token WhatIf Confirm'
+        $others = -split 'Topic PipelineObject Id AsJson Depth Partition ExpectedOffset KeepFirst Acks PassThru Config RequestTimeout Timeout Token WhatIf Confirm'
         $message = Get-WiberMessage private
         $exported = $message | ConvertTo-Csv | ConvertFrom-Csv
         foreach ($name in (Get-Command Send-WiberMessage).Parameters.Keys) {

@@ -168,7 +168,7 @@ internal sealed class ScriptFile
             name => describe(JobError.TakeStart(name, ReportedNameCharsMax))))
         + (names.Count > ReportedNamesMax ? $" and {names.Count - ReportedNamesMax} more" : "");
 
-    private static IDictionary? ToTable(object? value) => value is PSObject { BaseObject: PSCustomObject } custom
+    private static IDictionary? ToTable(object? value) => value is PSObject { BaseObject: PSCustomObject or JsonPayload } custom
         ? new Hashtable(custom.Properties.ToDictionary(each => each.Name, each => each.Value), StringComparer.OrdinalIgnoreCase)
         : value as IDictionary;
 

@@ -1,0 +1,27 @@
+using System.Management.Automation;
+using Wiber.PowerShell.Errors;
+
+namespace Wiber.PowerShell.Messages;
+
+/// <summary>Finds what Add-Member has attached to a value that is not sent as its properties.</summary>
+internal static class AddedProperties
+{
+    /// <summary>Returns the added properties, except those that providers, remoting and Get-Date add.</summary>
+    public static IEnumerable<PSPropertyInfo> Of(object? value) => value is null or string or ValueType
+        ? []
+        : PSObject.AsPSObject(value).Properties.Where(each =>
+            each is (PSNoteProperty or PSScriptProperty or PSAliasProperty or PSCodeProperty) and { IsInstance: true }
+            && each.Name is not (['P', 'S', ..] or "ReadCount" or "UnixStat" or "RunspaceId" or "DisplayHint"));
+
+    /// <exception cref="CommandException">The value has an added property.</exception>
+    public static void RequireNone(object? value)
+    {
+        if (Of(value).FirstOrDefault() is { } added)
+        {
+            throw CommandException.InvalidArgument(
+                $"the property {added.Name} was added to a {PSObject.AsPSObject(value).BaseObject.GetType().Name}, and would not be sent; "
+                + "put both values into a hashtable or a custom object",
+                "Or remove the property.");
+        }
+    }
+}
