@@ -94,7 +94,7 @@ public sealed class GetWiberConsumerGroupCommand : ClusterCommand
         WriteObject(new WiberConsumerGroup(group, config)
         {
             ListedNames = names,
-            OldestUnfinished = oldest is null ? null : new WiberMessage(oldest, PayloadReader.Read(oldest, asJson: false), config),
+            OldestUnfinished = oldest is null ? null : new WiberMessage(oldest, asJson: false, config),
         }.ToOutput(this));
     }
 }

@@ -23,9 +23,6 @@ public class WiberMessage
         Config = config;
     }
 
-    internal WiberMessage(Message message, object? payload, string config)
-        : this(message, asJson: false, config) => _payload = new(payload);
-
     /// <summary>The topic.</summary>
     public string Topic => Stored.Topic;
 

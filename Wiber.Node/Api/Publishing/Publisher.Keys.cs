@@ -4,7 +4,6 @@ using Wiber.Client.Text;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -47,7 +46,7 @@ internal sealed partial class Publisher
 
         // A sequence number deduplicates only within a partition, and a key can move between two attempts.
         int[] seen = routed.Count == 0 ? [] : broker.FindSequence(topic, identity.Producer, identity.Sequence);
-        if (routed.Keys.Except(seen).Any() && !seen.All(each => routed.TryGetValue(each, out Proposal part) && broker.IsRetry(Open(part))))
+        if (routed.Keys.Except(seen).Any() && !seen.All(each => routed.TryGetValue(each, out Proposal? part) && broker.IsRetry(Open(part))))
         {
             throw new ProblemException(new Problem(
                 StatusCodes.Status409Conflict,
