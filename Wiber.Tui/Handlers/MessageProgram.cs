@@ -48,7 +48,12 @@ internal sealed class MessageProgram(
         using var files = new AttemptFiles();
         int mark = Signals?.Mark() ?? 0;
         byte[] payload = takesJson ? Encoding.UTF8.GetBytes(JsonLine.Of(message) + "\n") : message.GetBytes();
-        List<int> gates = !UsesPayloadFile && PowerShellPrompts.MayStartPowerShell(command) ? SuspendLines.Find(payload) : [];
+        List<int> gates = UsesPayloadFile ? [] : SuspendLines.Find(payload);
+        if (gates.Count > SuspendLines.CountMax)
+        {
+            throw new MessageFailedException(PowerShellPrompts.TooManyLines);
+        }
+
         using GatedInput? gated = gates.Count > 0 ? new GatedInput(payload, gates) : null;
         DateTime started = DateTime.UtcNow;
         using RunningProgram program = Start(message, payload, files, gated);
@@ -131,7 +136,7 @@ internal sealed class MessageProgram(
 
     private RunningProgram Start(Message message, byte[] payload, AttemptFiles files, GatedInput? gated)
     {
-        var start = new ProcessStartInfo(command[0], gated is not null ? PowerShellPrompts.Disable(command) : command.Skip(1))
+        var start = new ProcessStartInfo(command[0], UsesPayloadFile ? command.Skip(1) : PowerShellPrompts.Disable(command))
         {
             RedirectStandardError = true,
             RedirectStandardOutput = CapturesOutput(message) || streams.RelaysOutput(message),

@@ -15,14 +15,9 @@ internal static partial class PowerShellPrompts
         "the job was stopped, because a line of its payload could choose Suspend at a PowerShell prompt, which executes the following "
         + "lines; start PowerShell with -NonInteractive, or pass the payload in a file with --payload-file";
 
-    private const int ScriptBytesMax = 64 * 1024;
-
-    /// <summary>
-    /// Whether a command needs the guard. On Unix, a program can outlive its worker, so one that has nothing to do with PowerShell gets
-    /// its whole input before it starts.
-    /// </summary>
-    public static bool MayStartPowerShell(IReadOnlyList<string> command) =>
-        OperatingSystem.IsWindows() || IsPowerShell(command[0]) || command.Append(SystemProgram.Locate(command[0])).Any(NamesPowerShell);
+    public static readonly string TooManyLines =
+        $"the job was not started, because its payload has more than {SuspendLines.CountMax} lines that could choose Suspend at a "
+        + "PowerShell prompt, which executes the following lines; pass the payload in a file with --payload-file";
 
     public static bool IsPowerShell(string program) =>
         Path.GetFileName(program).ToLowerInvariant() is "pwsh" or "pwsh.exe" or "pwsh-preview" or "pwsh-lts" or "powershell" or "powershell.exe";
@@ -51,20 +46,6 @@ internal static partial class PowerShellPrompts
         (IsPowerShell(name) || IsPowerShell(commandLine.Split(' ')[0]) || commandLine.Contains("pwsh.dll", StringComparison.OrdinalIgnoreCase))
         && !OptionOrScript().Match(commandLine).Groups["option"].Success;
 
-    private static bool NamesPowerShell(string word)
-    {
-        try
-        {
-            return Mention().IsMatch(word)
-                || (File.Exists(word) && (File.ResolveLinkTarget(Path.GetFullPath(word), returnFinalTarget: true) ?? new FileInfo(word))
-                    is FileInfo { Length: > 0 and <= ScriptBytesMax } && Mention().IsMatch(File.ReadAllText(word)));
-        }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
-        {
-            return false;
-        }
-    }
-
     private static bool CanPrompt(int pid, DateTime startedUtc)
     {
         try
@@ -85,9 +66,6 @@ internal static partial class PowerShellPrompts
             return false;
         }
     }
-
-    [GeneratedRegex(@"pwsh|powershell|\.ps1", RegexOptions.IgnoreCase)]
-    private static partial Regex Mention();
 
     /// <summary>An option after the script belongs to the script. Start-Job uses -s, with a standard input of its own.</summary>
     [GeneratedRegex("""(\s"?(--?|/)((?<option>noni[a-z]*|s(?= -NoLogo))|f(ile?)?|c(om[a-z]*|wa)?)|\.ps1)"?(\s|$)""", RegexOptions.IgnoreCase)]

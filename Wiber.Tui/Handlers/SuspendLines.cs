@@ -11,7 +11,7 @@ namespace Wiber.Tui.Handlers;
 internal static partial class SuspendLines
 {
     /// <summary>Each line costs a search of the process table.</summary>
-    private const int CountMax = 100;
+    public const int CountMax = 100;
 
     private const int PrimaryLanguageMask = 0x3FF;
     private const int English = 9;
@@ -24,7 +24,7 @@ internal static partial class SuspendLines
         : Array.Exists(["LC_ALL", "LC_MESSAGES", "LANG"], (string name) =>
             Environment.GetEnvironmentVariable(name) is [>= 'a', ..] and not ['e', 'n', ..]);
 
-    /// <summary>Returns the offset after each such line, unless only line breaks follow it.</summary>
+    /// <summary>Returns the offset after each such line, unless only line breaks follow it. Stops after one too many.</summary>
     public static List<int> Find(ReadOnlySpan<byte> input) => Find(input, IsTranslated);
 
     /// <inheritdoc cref="Find(ReadOnlySpan{byte})"/>
@@ -32,7 +32,7 @@ internal static partial class SuspendLines
     {
         List<int> ends = [];
         input = input.TrimEnd("\r\n"u8);
-        for (int start = 0; ends.Count < CountMax && input[start..].IndexOfAny("\r\n"u8) is >= 0 and var length; start += length + 1)
+        for (int start = 0; ends.Count <= CountMax && input[start..].IndexOfAny("\r\n"u8) is >= 0 and var length; start += length + 1)
         {
             ReadOnlySpan<byte> line = input.Slice(start, length);
             if (CouldSuspend(Encoding.UTF8.GetString(line), isTranslated)

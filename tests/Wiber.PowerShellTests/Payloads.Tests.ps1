@@ -12,7 +12,9 @@ Describe 'wiber run' -Skip:$IsWindows {
         $null = New-Item full/file -Force
         Set-Content pwsh '#!/bin/sh', "exec $shell -NoProfile `"`$@`""
         Set-Content job.ps1 '#!/usr/bin/env ./pwsh', '$ErrorActionPreference = "Stop"', 'Remove-Item full'
-        chmod +x pwsh job.ps1
+        Set-Content first '#!/bin/sh', './second'
+        Set-Content second '#!/bin/sh', './job.ps1'
+        chmod +x pwsh job.ps1 first second
 
         function Invoke-Job {
             param([string] $Payload, [string[]] $Command)
@@ -32,6 +34,7 @@ Describe 'wiber run' -Skip:$IsWindows {
         @{ Starter = 'the worker'; Command = './pwsh', 'job.ps1'; Reason = 'exit code 1' }
         @{ Starter = 'another PowerShell'; Command = './pwsh', '-Command', './pwsh job.ps1'; Reason = '--payload-file' }
         @{ Starter = 'a shebang line'; Command = './job.ps1'; Reason = 'start PowerShell with -NonInteractive' }
+        @{ Starter = 'a second script'; Command = './first'; Reason = 'start PowerShell with -NonInteractive' }
         @{ Starter = 'a wrapper'; Command = 'sh', '-c', 'read first; ./pwsh job.ps1; true'; Reason = 'start PowerShell with -NonInteractive' }
     ) {
         $job = Invoke-Job "S`nS`nSet-Content '$Starter' ''`n" $Command
@@ -59,8 +62,12 @@ Describe 'wiber run' -Skip:$IsWindows {
         (Invoke-Job "S`n$('x' * 100000)" 'test', '-x', 'pwsh').State | Should -Be Done
     }
 
-    It 'lets Read-Host read the lines of another payload' {
-        (Invoke-Job "one`ntwo`n" './pwsh', '-Command', 'Set-Content lines (Read-Host), (Read-Host)').State | Should -Be Done
-        Get-Content lines | Should -Be 'one', 'two'
+    It 'does not let a payload confirm a prompt' {
+        (Invoke-Job "Y`n" './pwsh', 'job.ps1').LastError | Should -Match 'exit code 1'
+        'full/file' | Should -Exist
+    }
+
+    It 'rejects a payload with more such lines than it can check' {
+        (Invoke-Job ("S`n" * 102) 'cat').LastError | Should -Match 'more than 100 lines.*--payload-file'
     }
 }

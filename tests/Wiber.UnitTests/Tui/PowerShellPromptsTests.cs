@@ -30,19 +30,6 @@ public sealed class PowerShellPromptsTests
         Assert.Equal(parts.Split('|'), ends.Zip(ends[1..], (start, end) => Encoding.UTF8.GetString(input.AsSpan(start..end))));
     }
 
-    [UnixFact("Windows guards every program")]
-    public void Only_a_command_or_script_that_names_PowerShell_is_guarded()
-    {
-        string script = Path.GetTempFileName();
-        File.WriteAllText(script, "exec gzip");
-        bool before = PowerShellPrompts.MayStartPowerShell(["sh", script, "/dev/zero", ""]);
-        File.WriteAllText(script, "exec pwsh job");
-        bool after = PowerShellPrompts.MayStartPowerShell(["sh", script]);
-        File.Delete(script);
-
-        Assert.Equal((false, true, true), (before, after, PowerShellPrompts.MayStartPowerShell(["sh", "-c", "./job.ps1"])));
-    }
-
     [Theory]
     [InlineData("powershell", "", true)]
     [InlineData("job", "/opt/pwsh ./job", true)]
