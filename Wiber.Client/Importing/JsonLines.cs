@@ -26,9 +26,6 @@ internal sealed class JsonLines(OutgoingMessage template, string binaryRemedy = 
     /// <summary>The advice that follows the error about a line that may be a payload instead of a message.</summary>
     public string PlainRemedy { get; init; } = "";
 
-    /// <summary>Receives a warning if a line that is not a stored message has a field of one, or null.</summary>
-    public Action<string>? OnIgnoredField { get; init; }
-
     public OutgoingMessage? Read(ReadOnlyMemory<byte> line, out string? fault)
     {
         if (line.Span.Trim(" \t\r\n"u8).IsEmpty)
@@ -78,6 +75,8 @@ internal sealed class JsonLines(OutgoingMessage template, string binaryRemedy = 
         : fields.KindOf(LineField.Payload) == JsonTokenType.None && fields.KindOf(LineField.PayloadIsNull) != JsonTokenType.True
             ? "a message without the required field \"payload\""
         : fields.InvalidName is { } name ? $"a message whose field \"{name}\" is unknown or has the wrong type"
+        : fields.KindOf(LineField.Offset) == JsonTokenType.None && (fields.Has(LineField.Topic) || fields.Has(LineField.Ignored))
+            ? "a message with a field such as \"topic\" or \"partition\", which a line cannot set, so remove it"
         : null;
 
     private static string? ReadStoredId(in JsonLineFields fields)
@@ -118,11 +117,6 @@ internal sealed class JsonLines(OutgoingMessage template, string binaryRemedy = 
         }
 
         bool isStored = fields.KindOf(LineField.Offset) != JsonTokenType.None;
-        if (!isStored && (fields.Has(LineField.Topic) || fields.Has(LineField.Ignored)))
-        {
-            OnIgnoredField?.Invoke($"a line's fields such as topic and partition are ignored{PlainRemedy}");
-        }
-
         bool isNull = fields.KindOf(LineField.PayloadIsNull) == JsonTokenType.True;
         bool isBase64 = fields.Has(LineField.Encoding);
         bool isString = fields.KindOf(LineField.Payload) == JsonTokenType.String;

@@ -85,7 +85,7 @@ public sealed class MessageImport(string topic)
         CancellationToken cancellationToken = default)
     {
         ILineFormat format = isJson
-            ? new JsonLines(Template, BinaryRemedy) { PlainRemedy = PlainRemedy, OnIgnoredField = Queue is null ? null : Warn }
+            ? new JsonLines(Template, BinaryRemedy) { PlainRemedy = PlainRemedy }
             : new PayloadLines(Template, BinaryRemedy) { OnBlank = Queue is null ? null : Warn };
         var sender = new LineSender(
             (messages, token) => Queue is null

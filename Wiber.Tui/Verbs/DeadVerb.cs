@@ -126,7 +126,7 @@ internal static class DeadVerb
             Each message is appended to its original topic and removed from the dead-letter topic. Only the group that dead-lettered
             it receives it again; other groups skip it. If the command fails partway, run it again: messages are deduplicated. With
             --json, prints the new position of each message, like wiber send. A compacted topic rejects the message, because it would
-            replace the current value of its key. This also runs the cancelled jobs of a queue; wiber jobs retry runs only its dead ones.
+            replace the current value of its key. --all skips the cancelled jobs of a queue.
 
             Examples:
               wiber dead send-back orders.dead 3 4
@@ -163,6 +163,12 @@ internal static class DeadVerb
             {
                 if (await client.FindSendBackWarningAsync(letter, context.CancellationToken) is { } warning)
                 {
+                    if (context.Arguments.GetValue(all))
+                    {
+                        context.Error.WriteLine($"wiber: skipped offset {letter.Message.Offset}, whose job was cancelled; specify the offset to run it");
+                        continue;
+                    }
+
                     context.Error.WriteLine($"wiber: {warning}");
                 }
 

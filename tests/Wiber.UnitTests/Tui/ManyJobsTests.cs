@@ -45,14 +45,17 @@ public sealed class ManyJobsTests(SingleNode node) : IClassFixture<SingleNode>, 
     }
 
     [Fact]
-    public async Task Sending_back_the_letter_of_a_cancelled_job_warns()
+    public async Task The_letter_of_a_cancelled_job_is_sent_back_only_by_its_offset()
     {
         JobRange[] jobs = await StartAsync(2);
         await FailAsync(2);
         await _client.CancelJobsAsync(_queue, [jobs[1]]);
 
-        ConsoleRun sent = await RunAsync($"dead send-back {_queue}.dead --all");
+        ConsoleRun all = await RunAsync($"dead send-back {_queue}.dead --all");
+        Message left = Assert.Single((await _client.FetchAsync($"{_queue}.dead", FetchStart.Earliest)).Messages);
+        ConsoleRun sent = await RunAsync($"dead send-back {_queue}.dead {left.Offset}");
 
+        Assert.StartsWith($"wiber: skipped offset {left.Offset}, whose job was cancelled", all.Error, StringComparison.Ordinal);
         Assert.Equal($"wiber: job {_queue}@1 of queue {_queue} was cancelled, and runs again\n", sent.Error);
     }
 

@@ -111,6 +111,8 @@ public sealed class JsonLinesTests
     [InlineData(
         "NaN", "not valid JSON ('N' is an invalid start of a value); write each message on one line, or put the messages in a JSON array")]
     [InlineData("[1]", "not a JSON object")]
+    [InlineData(
+        """{"payload":"a","topic":"b"}""", "a message with a field such as \"topic\" or \"partition\", which a line cannot set, so remove it")]
     [InlineData("""{"id":"a"}""", "a message without the required field \"payload\"")]
     [InlineData("""{"payload":"a","sendr":"b"}""", "a message whose field \"sendr\" is unknown or has the wrong type")]
     [InlineData("""{"payload":"a","id":7}""", "a message whose field \"id\" is unknown or has the wrong type")]
