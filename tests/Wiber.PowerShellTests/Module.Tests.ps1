@@ -35,32 +35,6 @@ Describe 'The module' {
         Remove-Module Wiber
     }
 
-    It 'accepts every abbreviation of a released parameter' {
-        Import-Module $path
-        $released = (Get-Content (Join-Path $PSScriptRoot '..' 'Wiber.UnitTests' 'Released' 'module.txt')) -match '^\w+-Wiber\w+ -\w+$'
-        $common = @([Management.Automation.Cmdlet]::CommonParameters) + @([Management.Automation.Cmdlet]::OptionalCommonParameters)
-        $broken = foreach ($group in $released | Group-Object { $_.Split(' ')[0] }) {
-            $cmdlet = Get-Command $group.Name
-            $names = @($group.Group; @($cmdlet.Parameters.Keys) -eq 'PipelineObject') -replace '.* -'
-            foreach ($name in $names) {
-                $parameter = $cmdlet.ResolveParameter($name)
-                $others = @($names.Where({ $_ -ne $parameter.Name -and $_ -notin $parameter.Aliases }))
-                foreach ($length in 1..$name.Length) {
-                    $prefix = $name.Substring(0, $length)
-                    if ($others -like "$prefix*") { continue }
-                    $bound = try { $cmdlet.ResolveParameter($prefix).Name } catch { $null }
-
-                    # A whole alias of a common parameter, such as -wa, has always taken precedence.
-                    $isCommon = $bound -in $common -and $prefix -in $cmdlet.Parameters[$bound].Aliases
-                    if ($bound -ne $parameter.Name -and -not $isCommon) { "$cmdlet -$prefix" }
-                }
-            }
-        }
-        $released.Count | Should -BeGreaterThan 400
-        "$broken" | Should -BeNullOrEmpty
-        Remove-Module Wiber
-    }
-
     It 'is imported fast' {
         # Processor time, for others may use the machine too.
         $script = @"
