@@ -15,11 +15,11 @@ public sealed partial class WiberClient
     /// </summary>
     /// <param name="queue">The queue name.</param>
     /// <param name="policy">The values that differ from the defaults, or null.</param>
-    /// <param name="runExisting">Whether the messages that the topic already has become jobs.</param>
+    /// <param name="runExisting">Whether the messages that the topic already has become jobs. Required if it has any.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
     public async Task<QueueDescription> CreateQueueAsync(
-        string queue, QueuePolicy? policy = null, bool runExisting = false, CancellationToken cancellationToken = default)
+        string queue, QueuePolicy? policy = null, bool? runExisting = null, CancellationToken cancellationToken = default)
     {
         QueueDescription declared =
             await DeclareQueueAsync(queue, policy ?? new(), runExisting, replace: false, cancellationToken).ConfigureAwait(false);
@@ -65,9 +65,10 @@ public sealed partial class WiberClient
     /// With <paramref name="replace"/>, an existing queue gets the policy, and the defaults for its omitted values.
     /// </summary>
     internal async Task<QueueDescription> DeclareQueueAsync(
-        string queue, QueuePolicy policy, bool runExisting, bool replace, CancellationToken cancellationToken)
+        string queue, QueuePolicy policy, bool? runExisting, bool replace, CancellationToken cancellationToken)
     {
-        string query = $"?from={(runExisting ? "earliest" : "latest")}{(replace ? "&replace=true" : "")}";
+        string from = runExisting switch { true => "&from=earliest", false => "&from=latest", null => "" };
+        string query = $"?replace={(replace ? "true" : "false")}{from}";
         QueueDescription declared =
             await CallQueueAsync(HttpMethod.Put, queue, query, policy, cancellationToken).ConfigureAwait(false);
 

@@ -50,9 +50,9 @@ public sealed partial class WiberClient
             json.WriteString("missed", options.Missed.ToString().ToLowerInvariant());
             json.WriteBoolean("paused", options.Paused);
             json.WriteBoolean("replace", options.Replace);
-            if (options.SkipIfUnfinished)
+            if (options.OwnSkipIfUnfinished is { } skips)
             {
-                json.WriteBoolean("skipIfUnfinished", true);
+                json.WriteBoolean("skipIfUnfinished", skips);
             }
 
             json.WritePropertyName("message");
@@ -87,6 +87,19 @@ public sealed partial class WiberClient
     /// <exception cref="WiberApiException">The request was rejected, or no leader responded in time.</exception>
     public Task RemoveScheduleAsync(string name, CancellationToken cancellationToken = default) =>
         DeleteAsync(SchedulePath(name), WiberErrorCodes.UnknownSchedule, cancellationToken);
+
+    /// <summary>Whether a declared queue has this topic and its name. A caller that may not describe the queue gets false.</summary>
+    internal async Task<bool> IsQueueTopicAsync(string topic, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await GetQueueAsync(topic, cancellationToken).ConfigureAwait(false)).Topic == topic;
+        }
+        catch (WiberApiException error) when (!error.IsTransient)
+        {
+            return false;
+        }
+    }
 
     /// <summary>It is short enough for a table, because the IDs of all jobs of a run on request begin with it.</summary>
     private static string CreateRunSuffix() => RandomNumberGenerator.GetHexString(16, lowercase: true);

@@ -14,6 +14,7 @@ internal static partial class Remedies
     public const string ChangeTimeLimit = "change it with Set-WiberQueue -TimeLimit or wiber queue set --time-limit";
     public const string DeleteMistyped = "if the name is wrong, delete it with wiber queue delete or Remove-WiberQueue";
     public const string JoinDeclared = "name only the queue, as in wiber queue run QUEUE or Register-WiberHandler QUEUE";
+    public const string ChooseExisting = "run them with --run-existing or -RunExisting, or skip them with --run-existing false or -RunExisting:$false";
     public const string ReplaceSchedule = "replace it with --force or -Force";
     public const string ReadLocally = ", or accept a possibly stale result with ";
     public const string LocalParameter = "consistency=local";
@@ -26,6 +27,7 @@ internal static partial class Remedies
         (ChangeTimeLimit, "change the queue's QueuePolicy.TimeLimitMs"),
         (DeleteMistyped, "if the name is wrong, delete it with DeleteGroupAsync"),
         (JoinDeclared, "join it with JoinQueueAsync, or with AddWiberWorker in a host"),
+        (ChooseExisting, "call CreateQueueAsync with runExisting, which specifies whether they run"),
         (ReplaceSchedule, "replace it with ScheduleOptions.Replace, or declare it with AddSchedule in a host"),
     ];
 

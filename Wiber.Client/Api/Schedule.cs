@@ -43,7 +43,7 @@ public sealed class Schedule
     /// <summary>Gets the number of occurrences that <see cref="SkipIfUnfinished"/> has skipped.</summary>
     public long Skipped => Find("skipped")?.GetInt64() ?? 0;
 
-    /// <summary>Gets a warning if the schedule may not do what it seems to, as with an uneven step in <see cref="Cron"/>, or null.</summary>
+    /// <summary>Gets a warning if the runs are not evenly spaced, because of a step in <see cref="Cron"/>, or null.</summary>
     public string? Warning => Find("warning")?.GetString();
 
     /// <summary>Gets the time of the last message in UTC, or null if the schedule has not run yet.</summary>
@@ -125,7 +125,10 @@ public sealed class ScheduleOptions
     /// <summary>Gets what is published after downtime. The default is <see cref="MissedRuns.Once"/>.</summary>
     public MissedRuns Missed { get; init; }
 
-    /// <summary>Gets a value indicating whether occurrences are skipped while an earlier run is unfinished.</summary>
+    /// <summary>
+    /// Gets a value indicating whether occurrences are skipped while an earlier run is unfinished. If you do not set it, they are
+    /// skipped for the topic of a declared queue, unless <see cref="Missed"/> is <see cref="MissedRuns.All"/>.
+    /// </summary>
     public bool SkipIfUnfinished { get => OwnSkipIfUnfinished ?? false; init => OwnSkipIfUnfinished = value; }
 
     /// <summary>Gets a value indicating whether the schedule starts paused.</summary>
@@ -135,7 +138,7 @@ public sealed class ScheduleOptions
     public bool Replace { get; init; }
 
     /// <summary>Null unless the caller has set the property, because a queue's schedule has another default.</summary>
-    internal bool? OwnSkipIfUnfinished { get; private init; }
+    internal bool? OwnSkipIfUnfinished { get; init; }
 }
 
 /// <summary>Specifies what a <see cref="Schedule"/> publishes if it is more than a minute late.</summary>

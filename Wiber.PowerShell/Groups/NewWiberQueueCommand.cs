@@ -32,7 +32,10 @@ public sealed class NewWiberQueueCommand : QueuePolicyCommand
     [NoScriptBlock]
     public string Queue { get; set; } = "";
 
-    /// <summary>Runs the messages that the topic already has as jobs. Otherwise they are kept, and do not run.</summary>
+    /// <summary>
+    /// Runs the messages that the topic already has as jobs. With -RunExisting:$false, they are kept, and do not run. If the topic has
+    /// messages, you must specify one of the two.
+    /// </summary>
     [Parameter]
     public SwitchParameter RunExisting { get; set; }
 
@@ -49,8 +52,8 @@ public sealed class NewWiberQueueCommand : QueuePolicyCommand
         if (ShouldProcess($"queue {Queue}, cluster of {connection.ConfigOrAddresses}", Force ? "Create or replace" : "Create"))
         {
             QueuePolicy policy = Policy with { MaxRunning = IsSpecified(nameof(MaxRunning)) ? MaxRunning : null };
-            QueueDescription queue =
-                Apply(token => connection.Client.DeclareQueueAsync(Queue, policy, RunExisting, Force, token));
+            bool? runExisting = IsSpecified(nameof(RunExisting)) ? RunExisting.IsPresent : null;
+            QueueDescription queue = Apply(token => connection.Client.DeclareQueueAsync(Queue, policy, runExisting, Force, token));
             WriteObject(new WiberQueuePolicy(queue.Queue, queue.Policy, connection.ConfigOrAddresses));
         }
     });

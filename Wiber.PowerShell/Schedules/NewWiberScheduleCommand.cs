@@ -34,7 +34,7 @@ namespace Wiber.PowerShell.Schedules;
 [OutputType(typeof(WiberSchedule))]
 public sealed class NewWiberScheduleCommand : AnswerCommand
 {
-    private bool _isPipedJob;
+    private bool _isForQueue;
 
     /// <summary>Specifies the name of the schedule.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
@@ -60,10 +60,7 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     [NoScriptBlock]
     public string Topic { get; set; } = "";
 
-    /// <summary>
-    /// Specifies a declared queue in which each run starts a job. The schedule then defaults to the local time zone and to
-    /// -SkipIfUnfinished.
-    /// </summary>
+    /// <summary>Specifies a declared queue in which each run starts a job.</summary>
     [Parameter(Mandatory = true, ParameterSetName = nameof(Queue))]
     [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(GroupCompleter))]
@@ -77,7 +74,7 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     [ValidateNotNull]
     public object Payload { get; set; } = "";
 
-    /// <summary>Specifies the IANA or Windows name of the time zone, such as (Get-TimeZone).Id. Default: UTC, or local with -Queue.</summary>
+    /// <summary>Specifies the IANA or Windows name of the time zone, such as (Get-TimeZone).Id. Default: local for a queue, or else UTC.</summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(NoCompleter))]
     [NoScriptBlock]
@@ -105,7 +102,10 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     [Parameter]
     public SwitchParameter AsJson { get; set; }
 
-    /// <summary>Skips occurrences while the job of the previous run is unfinished, and counts them in Skipped.</summary>
+    /// <summary>
+    /// Skips occurrences while the job of the previous run is unfinished, and counts them in Skipped. For a queue, this is the default,
+    /// except with -Missed All.
+    /// </summary>
     [Parameter]
     public SwitchParameter SkipIfUnfinished { get; set; }
 
@@ -121,15 +121,14 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
     public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
 
-    internal override bool IsJob => Queue is not null || _isPipedJob;
+    internal override bool IsJob => _isForQueue;
 
     internal override void Begin() => WarnOfTimeout();
 
     internal override void ProcessInput() => Guard(Name, () =>
     {
         ClusterConnection connection = Connect();
-        _isPipedJob =
-            Piped?.Current is not null && Piped.IsArgument(nameof(Payload)) && Await(token => IsQueueAsync(connection, token));
+        _isForQueue = Queue is not null || Await(token => connection.Client.IsQueueTopicAsync(Topic, token));
         OutgoingMessage message = Make("", AsJson, (MessageTemplate.PayloadParameter, Payload), (nameof(Key), Key))!;
         message = ReadPipedMessage() is { } piped ? Merge(piped, message) : message;
         string topic = Queue is { } queue ? Await(token => connection.Client.GetQueueAsync(queue, token)).Topic : Topic;
@@ -137,9 +136,9 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
         {
             var options = new ScheduleOptions
             {
-                TimeZone = Time ?? TimeZone ?? (Queue is not null ? TimeZoneInfo.Local.Id : null),
+                TimeZone = Time ?? TimeZone ?? (_isForQueue ? TimeZoneInfo.Local.Id : null),
                 Missed = Missed,
-                SkipIfUnfinished = ReadSwitch(nameof(SkipIfUnfinished), SkipIfUnfinished) ?? Queue is not null,
+                OwnSkipIfUnfinished = ReadSwitch(nameof(SkipIfUnfinished), SkipIfUnfinished),
                 Paused = ReadSwitch(nameof(Paused), Paused) ?? false,
                 Replace = Force,
             };
@@ -157,18 +156,6 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
             WriteObject(new WiberSchedule(schedule, connection.ConfigOrAddresses));
         }
     });
-
-    private async Task<bool> IsQueueAsync(ClusterConnection connection, CancellationToken token)
-    {
-        try
-        {
-            return (await connection.Client.GetQueueAsync(Topic, token).ConfigureAwait(false)).Topic == Topic;
-        }
-        catch (WiberApiException error) when (!error.IsTransient)
-        {
-            return false;
-        }
-    }
 
     private async Task<Schedule> CreateAsync(
         ClusterConnection connection, string topic, OutgoingMessage message, ScheduleOptions options, CancellationToken token)

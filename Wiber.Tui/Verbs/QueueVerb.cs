@@ -44,8 +44,8 @@ internal static class QueueVerb
     private static Verb CreateCreate(CommandRunner runner)
     {
         var verb = new Verb("create", "Declare a queue, and print its policy.", """
-            The jobs are stored in a topic of the same name. If that topic exists, its messages neither run nor are deleted unless you
-            specify --run-existing or --retention. Declaring a queue again changes nothing, unless you specify --force.
+            The jobs are stored in a topic of the same name. If that topic has messages, specify --run-existing, or
+            --run-existing false to skip them. Declaring a queue again changes nothing, unless you specify --force.
 
             Examples:
               wiber queue create reports
@@ -53,7 +53,7 @@ internal static class QueueVerb
               wiber queue create mail --rate-limit 30/m --start-within 2h
             """);
         var policy = new PolicyArguments(verb);
-        var runExisting = new Option<bool>("--run-existing") { Description = "Run the messages that the topic already has." };
+        var runExisting = new Option<bool?>("--run-existing") { Description = "Run the messages that the topic already has, or with false, skip them." };
         var force = new Option<bool>("--force")
         {
             Description =

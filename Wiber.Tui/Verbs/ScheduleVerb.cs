@@ -86,7 +86,7 @@ internal static class ScheduleVerb
         var text = new Argument<string?>("TEXT") { Description = "The payload. Default: empty.", Arity = ArgumentArity.ZeroOrOne };
         var zone = new Option<string?>("--time-zone", "-z")
         {
-            Description = "The IANA or Windows name of the time zone. Default: UTC.",
+            Description = "The IANA or Windows name of the time zone. Default: local for a queue, and otherwise UTC.",
             HelpName = "ZONE",
         };
         var missed = new Option<string?>("--missed")
@@ -94,12 +94,11 @@ internal static class ScheduleVerb
             Description = "What to publish after downtime: the latest missed run (once), all of them, or none. Default: once.",
         };
         missed.AcceptOnlyFromAmong("once", "all", "none");
-        var skip = new Option<bool>("--skip-if-unfinished") { Description = "Skip occurrences while a run is unfinished." };
-        var isQueue = new Option<bool>("--queue")
+        var skip = new Option<bool>("--skip-if-unfinished")
         {
-            Description = "TOPIC is a declared queue. The time zone defaults to the local one, and a run is skipped while an "
-                + "earlier one is unfinished.",
+            Description = "Skip occurrences while a run is unfinished. Default: true for a queue, except with --missed all.",
         };
+        var isQueue = new Option<bool>("--queue") { Description = "TOPIC is the name of a declared queue, which must exist." };
         var paused = new Option<bool>("--paused") { Description = "Create the schedule paused." };
         var force = new Option<bool>("--force") { Description = "Replace a schedule that has the same name and other settings." };
         verb.DefinesJobs = true;
@@ -116,23 +115,24 @@ internal static class ScheduleVerb
                 Headers = given.GetValue(send.Headers),
             };
             SendOptions.RequireValidPayload(message);
+            using WiberClient client = await context.ConnectAsync();
+            string target = given.GetRequiredValue(topic);
+            if (given.GetValue(isQueue))
+            {
+                target = (await client.GetQueueAsync(target, context.CancellationToken)).Topic;
+            }
+
+            bool isForQueue = given.GetValue(isQueue) || await client.IsQueueTopicAsync(target, context.CancellationToken);
             var options = new ScheduleOptions
             {
-                TimeZone = given.GetValue(zone) ?? (given.GetValue(isQueue) ? TimeZoneInfo.Local.Id : null),
+                TimeZone = given.GetValue(zone) ?? (isForQueue ? TimeZoneInfo.Local.Id : null),
                 Missed = Enum.Parse<MissedRuns>(given.GetValue(missed) ?? "once", ignoreCase: true),
-                SkipIfUnfinished = given.GetValue(given.GetResult(skip) is { Implicit: false } ? skip : isQueue),
+                OwnSkipIfUnfinished = given.GetResult(skip) is { Implicit: false } ? given.GetValue(skip) : null,
                 Paused = given.GetValue(paused),
                 Replace = given.GetValue(force),
             };
-            using WiberClient client = await context.ConnectAsync();
-            string target = given.GetRequiredValue(topic);
             Schedule schedule = await client.CreateScheduleAsync(
-                given.GetRequiredValue(name),
-                given.GetRequiredValue(cron),
-                given.GetValue(isQueue) ? (await client.GetQueueAsync(target, context.CancellationToken)).Topic : target,
-                message,
-                options,
-                context.CancellationToken);
+                given.GetRequiredValue(name), given.GetRequiredValue(cron), target, message, options, context.CancellationToken);
             Print(context, schedule);
             if (options.Paused && !schedule.Paused)
             {

@@ -147,7 +147,7 @@ internal sealed class DeclarationService(
         {
             // A node of 0.6.0 can create a queue, but cannot replace its policy.
             QueueDescription after = await client
-                .DeclareQueueAsync(queue, policy, runExisting: false, before is not null, stopping).ConfigureAwait(false);
+                .DeclareQueueAsync(queue, policy, runExisting: null, before is not null, stopping).ConfigureAwait(false);
             Log(subject, stored, Describe(after.Policy), after.Warning);
         }).ConfigureAwait(false);
     }

@@ -46,7 +46,7 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
     [Fact]
     public async Task A_schedule_prevents_the_cutover_until_it_has_moved()
     {
-        const string Rarely = "0 0 29 2 MON";
+        const string Rarely = "0 0 * 2 MON#5";
         string topic = await clusters.CreateTopicAsync("1");
         await CopyAsync(clusters.SideA(), clusters.SideB(), topic);
         foreach (string state in (string[])["running", "lost", "moved", "changed"])

@@ -376,9 +376,9 @@ Describe 'Binding' {
 
         It 'keeps every setting of a schedule' {
             $schedules = @(
-                New-WiberSchedule full '0 9 29 2 MON' timed ([byte[]](0, 255)) -TimeZone Asia/Tokyo -Missed All -Key k -Headers @{ a = 'b' } -Paused
-                New-WiberSchedule json '0 9 29 2 MON' timed @{ Days = 7 }
-                New-WiberSchedule plain '0 9 29 2 MON' timed
+                New-WiberSchedule full '0 9 * 2 MON#5' timed ([byte[]](0, 255)) -TimeZone Asia/Tokyo -Missed All -Key k -Headers @{ a = 'b' } -Paused
+                New-WiberSchedule json '0 9 * 2 MON#5' timed @{ Days = 7 }
+                New-WiberSchedule plain '0 9 * 2 MON#5' timed
             )
             $csv = $schedules | ConvertTo-Csv
             foreach ($source in ($csv | ConvertFrom-Csv), $schedules) {

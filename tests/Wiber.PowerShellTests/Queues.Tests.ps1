@@ -280,11 +280,10 @@ Describe 'A job' {
         (Get-WiberJob early | Stop-WiberJob -PassThru).State | Should -Be Cancelled
     }
 
-    It 'comes from a schedule that warns about its expression and shows its next runs' {
-        $warning, $schedule = New-WiberSchedule quartz '0 0 9 ? 2 2#5' quartz -TimeZone Asia/Tokyo -SkipIfUnfinished 3>&1 6>&1
-        "$warning" | Should -BeLike '*Quartz*'
+    It 'comes from a schedule that shows its next runs' {
+        $schedule = New-WiberSchedule quartz '0 0 9 ? 2 TUE#5' quartz -TimeZone Asia/Tokyo -SkipIfUnfinished 6>&1
         $schedule | Out-String -Width 80 | Should -Match '([\d-]+ 09:00:00\+09:00\s+){3}'
-        ($schedule | New-WiberSchedule -WarningAction Ignore).SkipIfUnfinished | Should -BeTrue
+        ($schedule | New-WiberSchedule).SkipIfUnfinished | Should -BeTrue
     }
 
     It 'selects only itself, is found by -Id and -Key, and shows its error in 80 columns' {

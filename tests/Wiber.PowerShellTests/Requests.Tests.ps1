@@ -148,7 +148,7 @@ Describe 'A delayed message' {
 
 Describe 'A schedule' {
     It 'is created, run, paused, resumed and removed' {
-        $created = New-WiberSchedule leap '0 9 29 2 MON' leaps @{ Payload = 1; Days = 7 } -TimeZone 'Tokyo Standard Time' -Key k
+        $created = New-WiberSchedule leap '0 9 * 2 MON#5' leaps @{ Payload = 1; Days = 7 } -TimeZone 'Tokyo Standard Time' -Key k
         $created.NextRun.UtcDateTime.ToString('MM-dd HH') | Should -Be '02-29 00'
         $run = $created | Start-WiberSchedule -PassThru
         $message = Get-WiberMessage leaps -AsJson
@@ -161,7 +161,7 @@ Describe 'A schedule' {
     }
 
     It 'is not mistaken for its topic, and reports that the topic was deleted' {
-        $schedule = New-WiberSchedule twin '0 9 29 2 MON' twin -TimeZone Europe/Berlin
+        $schedule = New-WiberSchedule twin '0 9 * 2 MON#5' twin -TimeZone Europe/Berlin
         { $schedule | Remove-WiberTopic -Confirm:$false -ErrorAction Stop } | Should -Throw '*does not name a topic*'
         { Get-WiberTopic twin | Remove-WiberSchedule -Confirm:$false -ErrorAction Stop } | Should -Throw
         Remove-WiberTopic twin -Confirm:$false

@@ -259,7 +259,6 @@ Describe 'An ambiguous value' {
         @{ Command = '1, 2 | Start-WiberJob values -At 2020-01-01'; Expected = 'in the past' }
         @{ Command = 'New-WiberQueue limited -Timeout 30m'; Expected = '-TimeLimit' }
         @{ Command = '1, 2 | Start-WiberJob values -Timeout 30m'; Expected = '-TimeLimit' }
-        @{ Command = 'New-WiberSchedule first "0 2 1 * MON" -Queue values'; Expected = 'both the day 1 and the weekday MON' }
     ) {
         $null = Invoke-Expression "$Command -WarningVariable warned 3>`$null"
         $warned.Count | Should -Be 1

@@ -60,7 +60,7 @@ public sealed class ConsoleTests(WindowsBuild windows) : IAsyncLifetime
         Assert.Contains("all 3 nodes respond", await SucceedAsync(null, "doctor"), StringComparison.Ordinal);
         Assert.Contains(
             "-02-29 08:00:00Z",
-            await SucceedAsync(null, "schedule", "create", "leap", "0 9 29 2 MON", "chat", "--time-zone", "Europe/Berlin"),
+            await SucceedAsync(null, "schedule", "create", "leap", "0 9 * 2 MON#5", "chat", "--time-zone", "Europe/Berlin"),
             StringComparison.Ordinal);
 
         await SucceedAsync(null, "kill", leader);

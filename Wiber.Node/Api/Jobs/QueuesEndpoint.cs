@@ -38,7 +38,9 @@ internal sealed class QueuesEndpoint(
     {
         Query.AllowOnly(context.Request, "from", "replace");
         bool replaces = Query.Choice(context.Request, "replace", "false", "true") == "true";
-        bool runsExisting = Query.Text(context.Request, "from") is not null && Query.Choice(context.Request, "from", "latest", "earliest") == "earliest";
+        bool? runsExisting = Query.Text(context.Request, "from") is null
+            ? null
+            : Query.Choice(context.Request, "from", "latest", "earliest") == "earliest";
         return ChangeAsync(context, async (caller, queue, wanted) =>
         {
             int? limit = wanted.MaxRunning ?? (replaces ? 0 : null);
@@ -57,7 +59,7 @@ internal sealed class QueuesEndpoint(
                 }
 
                 return differs && !replaces ? $"queue {queue} already exists and keeps its policy; {Remedies.ReplacePolicy}"
-                    : runsExisting ? $"queue {queue} already exists and keeps its position; to run earlier messages, reset the queue"
+                    : runsExisting == true ? $"queue {queue} already exists and keeps its position; to run earlier messages, reset the queue"
                     : null;
             }
 
@@ -127,7 +129,7 @@ internal sealed class QueuesEndpoint(
 
     /// <summary>The omitted values are those of <paramref name="basis"/>, or without it the queue's current ones.</summary>
     private async Task<string?> DeclareAsync(
-        Caller caller, string queue, QueuePolicy wanted, bool runsExisting, StoredPolicy? basis = null)
+        Caller caller, string queue, QueuePolicy wanted, bool? runsExisting, StoredPolicy? basis = null)
     {
         GroupProblems.RequireRange(wanted.MaxRunning, "maxRunning", 0, QueueLimits.JobsPerQueue);
         GroupProblems.RequireRange(wanted.RetentionMs, "retentionMs", 0, QueueDeclaration.RetentionMsMax);

@@ -22,7 +22,10 @@ internal static class CronDialects
     ];
 
     /// <summary>Returns the warning for an expression whose fields are separated by single spaces, or null.</summary>
-    public static string? FindWarning(string cron) => ScheduleDefinition.IsInterval(cron) ? null : FindDialect(cron) ?? FindUnevenStep(cron);
+    public static string? FindWarning(string cron) => ScheduleDefinition.IsInterval(cron) ? null : FindUnevenStep(cron);
+
+    /// <summary>Returns the error for such an expression if it has another meaning elsewhere, or null.</summary>
+    public static string? FindAmbiguity(string cron) => ScheduleDefinition.IsInterval(cron) ? null : FindDialect(cron);
 
     /// <summary>A step starts again with each larger unit, so the last gap is shorter unless the step divides that unit.</summary>
     private static string? FindUnevenStep(string cron) => (
@@ -47,8 +50,8 @@ internal static class CronDialects
             + $"for that meaning, use \"{string.Join(' ', fields[..^1])}\"" + (HasNumber(fields[^2]) ? $". Also, {Weekdays}" : ""),
         [.., "?", _, var weekday] when HasNumber(weekday) => $"in \"{cron}\", {Weekdays}",
         [.., _, [not ('*' or '?'), ..] day, _, [not ('*' or '?'), ..] weekday] =>
-            $"\"{cron}\" runs only if both the day {day} and the weekday {weekday} match, but in Unix cron either is enough; "
-            + "for that meaning, create two schedules",
+            $"\"{cron}\" has both the day {day} and the weekday {weekday}, which can mean either or both; create a schedule for each, "
+            + "or use a weekday such as MON#1 for the first Monday of the month",
         _ => null,
     };
 

@@ -83,13 +83,9 @@ internal sealed class ScheduleJsonWriter(
             json.WriteNumber("skipped"u8, schedule.SkippedCount);
         }
 
-        string? overlap = definition is { Missed: MissedRuns.All, SkipsIfUnfinished: true }
-            ? "this schedule skips occurrences while a run is unfinished, so it also skips the missed ones after the first; "
-                + "to run them all, turn that off (--skip-if-unfinished false, -SkipIfUnfinished:$false)"
-            : null;
-        if (new[] { CronDialects.FindWarning(definition.Cron), overlap }.OfType<string>().ToArray() is [_, ..] warnings)
+        if (CronDialects.FindWarning(definition.Cron) is { } warning)
         {
-            json.WriteString("warning"u8, string.Join(". Also, ", warnings));
+            json.WriteString("warning"u8, warning);
         }
 
         if (hasPreview && schedule.IsActive && CronCalendar.Find(definition) is { } calendar)

@@ -30,7 +30,7 @@ internal sealed class ScheduleRequest
 
     public string? Missed { get; init; }
 
-    public bool SkipIfUnfinished { get; init; }
+    public bool? SkipIfUnfinished { get; init; }
 
     public bool Paused { get; init; }
 
@@ -46,8 +46,10 @@ internal sealed class ScheduleRequest
         BytesMax);
 
     /// <summary>Validates the request. The topic name must have been admitted.</summary>
+    /// <param name="owner">The name of the token that owns the schedule.</param>
+    /// <param name="isForQueue">Whether a declared queue reads the topic, so that runs would pile up behind an unfinished one.</param>
     /// <exception cref="ProblemException">A value is invalid.</exception>
-    public ScheduleDefinition ToDefinition(string owner)
+    public ScheduleDefinition ToDefinition(string owner, bool isForQueue)
     {
         if (SharedTopics.Contains(Topic))
         {
@@ -70,7 +72,7 @@ internal sealed class ScheduleRequest
         string cron = string.Join(' ', Cron.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries));
         var definition = new ScheduleDefinition(cron, TimeZone ?? "UTC", missed, Topic, EncodeMessage(), owner)
         {
-            SkipsIfUnfinished = SkipIfUnfinished,
+            SkipsIfUnfinished = SkipIfUnfinished ?? (isForQueue && missed != MissedRuns.All),
         };
         if (definition.OpenMessage().Headers.ToArray().Any(header => header.Name is DeadLetterHeaders.Topic or DeadLetterHeaders.SentBackTo))
         {

@@ -12,6 +12,7 @@ using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
+using MissedRuns = Wiber.Client.Api.MissedRuns;
 
 namespace Wiber.Node.Api.Schedules;
 
@@ -40,7 +41,8 @@ internal sealed class SchedulesEndpoint(
         ScheduleRequest wanted = await ScheduleRequest.ReadAsync(context.Request);
         admission.Require(new Operation(caller, ClientAction.Publish, wanted.Topic));
         (string name, StoredSchedule? old) = await FindAsync(context);
-        ScheduleDefinition definition = AddStart(wanted.ToDefinition(ChooseOwner(caller, old)), old);
+        bool isForQueue = broker.Jobs.ListDeclared().Any(queue => queue.Topic == wanted.Topic);
+        ScheduleDefinition definition = AddStart(wanted.ToDefinition(ChooseOwner(caller, old), isForQueue), old);
         if (old is not null)
         {
             if (!IsVisible(caller, old))
@@ -61,6 +63,8 @@ internal sealed class SchedulesEndpoint(
                 throw ScheduleProblems.Exists(name, isVisible: true);
             }
         }
+
+        RequireOneMeaning(definition, old?.Definition);
 
         // A deployment that declares its schedules again must not undo an operator's pause or resumption.
         bool pauses = wanted.Paused && (wanted.Replace || old is not { IsActive: true });
@@ -129,6 +133,23 @@ internal sealed class SchedulesEndpoint(
             : null;
         await PublishAnswer.WriteAsync(
             context.Response, broker, outcomes, [new MessagePart(0, 0)], AnswerShape.Single, keepsFirst: true, overlaps: overlaps);
+    }
+
+    /// <summary>A stored schedule keeps its meaning, so it can be declared again.</summary>
+    private static void RequireOneMeaning(ScheduleDefinition definition, ScheduleDefinition? old)
+    {
+        if (definition.Cron != old?.Cron && CronDialects.FindAmbiguity(definition.Cron) is { } ambiguity)
+        {
+            throw new ProblemException(Problem.InvalidArgument(ambiguity));
+        }
+
+        if (SkipsMissedRuns(definition) && !SkipsMissedRuns(old))
+        {
+            throw new ProblemException(Problem.InvalidArgument(
+                "a schedule cannot both publish all missed runs and skip runs while one is unfinished; omit one of the two settings"));
+        }
+
+        static bool SkipsMissedRuns(ScheduleDefinition? each) => each is { Missed: MissedRuns.All, SkipsIfUnfinished: true };
     }
 
     private string ChooseOwner(Caller caller, StoredSchedule? old) =>

@@ -28,8 +28,8 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
     /// <summary>The requested limit of running jobs, or null to keep it.</summary>
     public int? MaxRunning { get; init; }
 
-    /// <summary>Whether a new queue runs the messages that its topic already has.</summary>
-    public bool RunsExisting { get; init; }
+    /// <summary>Whether a new queue runs the messages that its topic already has. With null, the topic must have none.</summary>
+    public bool? RunsExisting { get; init; } = false;
 
     /// <summary>The outcome of a topic that could not be created or altered, or null.</summary>
     public ApplyOutcome? TopicFailure { get; private set; }
@@ -85,8 +85,14 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
             yield return new QueueStep.Reject($"cannot declare a queue on topic \"{policy.Topic}\": {problem}");
         }
 
+        long existing = broker.FindTopic(policy.Topic)?.Partitions.Sum(partition => partition.MessageCount) ?? 0;
+        if (RunsExisting is null && read.Length == 0 && existing > 0)
+        {
+            yield return new QueueStep.Reject($"topic \"{policy.Topic}\" already has messages ({existing}); {Remedies.ChooseExisting}");
+        }
+
         // A topic that already deletes finished messages would delete the skipped ones because of this declaration.
-        QueueStart start = RunsExisting || read.Length > 0 || broker.FindConfig(policy.Topic) is not { } config ? QueueStart.Earliest
+        QueueStart start = RunsExisting != false || read.Length > 0 || broker.FindConfig(policy.Topic) is not { } config ? QueueStart.Earliest
             : config.DeletesFinished && RetentionMs is null ? QueueStart.LatestKeepingEarlier
             : QueueStart.Latest;
         var declare = new DeclareQueue(queue, policy, start);
@@ -104,7 +110,7 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
             Status = limit.Outcome!.Group!.Status;
         }
 
-        Warning = RunsExisting && read.Length > 0
+        Warning = RunsExisting == true && read.Length > 0
             ? $"queue {queue} already existed and keeps its position; to run earlier messages, reset it to earliest"
             : DescribeSkipped(declare);
     }

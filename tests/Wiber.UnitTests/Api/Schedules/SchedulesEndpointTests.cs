@@ -57,14 +57,11 @@ public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<Tw
     }
 
     [Fact]
-    public async Task A_schedule_that_would_skip_its_missed_runs_warns()
-    {
-        Schedule schedule = await _admin.CreateScheduleAsync(
-            "all", Rarely, "all", "a", new() { Missed = MissedRuns.All, SkipIfUnfinished = true });
-
-        await _admin.RemoveScheduleAsync("all");
-        Assert.Contains("skips the missed ones", schedule.Warning, StringComparison.Ordinal);
-    }
+    public async Task A_schedule_that_would_skip_its_missed_runs_is_rejected() => Assert.Contains(
+        "omit one of the two settings",
+        await FailsAsync("invalid_argument", _admin.CreateScheduleAsync(
+            "all", Rarely, "all", "a", new() { Missed = MissedRuns.All, SkipIfUnfinished = true })),
+        StringComparison.Ordinal);
 
     [Fact]
     public async Task Requests_can_be_repeated()
@@ -174,7 +171,7 @@ public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<Tw
     public async Task Creation_returns_the_next_runs_in_the_zone()
     {
         Schedule created = await _admin.CreateScheduleAsync(
-            "preview", "0 0 9 ? 2 2#5", "preview", "x", new() { TimeZone = "Tokyo Standard Time", SkipIfUnfinished = true });
+            "preview", "0 0 9 ? 2 TUE#5", "preview", "x", new() { TimeZone = "Tokyo Standard Time", SkipIfUnfinished = true });
 
         Assert.Equal("Asia/Tokyo", created.Json.GetProperty("ianaTimeZone").GetString());
         Assert.Equal((true, created.NextRun), (created.SkipIfUnfinished, created.NextRuns[0]));
@@ -186,11 +183,29 @@ public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<Tw
     [InlineData("0 12 * * ? *", "use \"0 12 . . .\"$")]
     [InlineData("0 12 ? * 2 *", "ends with the year.*Sunday")]
     [InlineData("0 0 12 ? * 2-6", "Sunday in Quartz")]
-    [InlineData("0 0 12 ? * TUE#2", "^$")]
-    [InlineData("0 0 12 * * ?", "^$")]
-    [InlineData("0 12 * * 1", "^$")]
-    public async Task An_expression_with_another_meaning_elsewhere_gets_a_warning(string cron, string pattern) => Assert.Matches(
-        pattern, (await _admin.CreateScheduleAsync("dialect", cron, "dialect", "x", new() { Paused = true, Replace = true })).Warning ?? "");
+    [InlineData("0 2 1 * MON", "both the day 1 and the weekday MON.*MON#1")]
+    public async Task An_expression_with_another_meaning_elsewhere_is_rejected(string cron, string pattern) => Assert.Matches(
+        pattern, await FailsAsync("invalid_argument", _admin.CreateScheduleAsync("dialect", cron, "dialect", "x", new() { Replace = true })));
+
+    [Theory]
+    [InlineData("0 0 12 ? * TUE#2")]
+    [InlineData("0 0 12 * * ?")]
+    [InlineData("0 12 * * 1")]
+    public async Task An_expression_with_one_meaning_is_accepted(string cron) =>
+        Assert.Null((await _admin.CreateScheduleAsync("dialect", cron, "dialect", "x", new() { Paused = true, Replace = true })).Warning);
+
+    [Fact]
+    public async Task A_schedule_for_the_topic_of_a_queue_skips_overlapping_runs_by_default()
+    {
+        await _admin.CreateQueueAsync("piling");
+        async Task<bool> SkipsAsync(string topic, ScheduleOptions options) =>
+            (await _admin.CreateScheduleAsync("piling", Rarely, topic, "x", options)).SkipIfUnfinished;
+
+        Assert.True(await SkipsAsync("piling", new()));
+        Assert.False(await SkipsAsync("piling", new() { Replace = true, SkipIfUnfinished = false }));
+        Assert.False(await SkipsAsync("piling", new() { Replace = true, Missed = MissedRuns.All }));
+        Assert.False(await SkipsAsync("no-queue", new() { Replace = true }));
+    }
 
     private static async Task<string> FailsAsync(string code, Task call)
     {

@@ -23,7 +23,7 @@ public sealed class TwoTeamsNode : GuardedNode, IAsyncLifetime
     public const string BankSchedule = "bank-interest";
 
     /// <summary>Due once in 28 years.</summary>
-    public const string RareCron = "0 0 29 2 MON";
+    public const string RareCron = "0 0 * 2 MON#5";
 
     /// <summary>A group that the shop may use, and in which a member consumes the bank's topic.</summary>
     public const string SharedGroup = "shop-shared";

@@ -104,8 +104,10 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
         string name = $"old-{waiting}";
         await _admin.PublishAsync(name, "done long ago");
 
+        var undecided = await Assert.ThrowsAsync<WiberApiException>(() => _admin.CreateQueueAsync(name));
         QueueDescription queue = await _admin.CreateQueueAsync(name, runExisting: runExisting);
 
+        Assert.Contains("already has messages (1); call CreateQueueAsync with runExisting", undecided.Detail, StringComparison.Ordinal);
         Assert.Equal(waiting, (await _admin.GetGroupAsync(name)).Jobs!.Waiting);
         Assert.Equal(runExisting, queue.Warning is null);
         Assert.True(node.Broker.FindConfig(name) is { HasRetention: false, DeletesFinished: false });
