@@ -1,5 +1,4 @@
 using System.Text;
-using Wiber.Testing;
 using Wiber.Tui.Handlers;
 
 namespace Wiber.UnitTests.Tui;
