@@ -42,8 +42,8 @@ public sealed partial class WiberClient
             try
             {
                 FetchAnswer page = await FetchPageAsync(
-                    partition.Topic, new(start, Limit: 1), partition.Partition, consistency: _options.MetadataConsistency,
-                    cancellationToken: cancellationToken).ConfigureAwait(false);
+                    partition.Topic, new(start, Limit: 1) { EndsAtStableOffset = true }, partition.Partition,
+                    consistency: _options.MetadataConsistency, cancellationToken: cancellationToken).ConfigureAwait(false);
                 return page.Messages is [var first, ..] ? first : null;
             }
             catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownTopic)

@@ -89,6 +89,7 @@ public sealed partial class WiberClient
         string parameters = (bytesMax is null ? "" : string.Create(CultureInfo.InvariantCulture, $";bytes={bytesMax}"))
             + (page.SentBack is null ? "" : $";sent-back={page.SentBack}");
         Dictionary<string, string> accept = parameters.Length == 0 ? EncodedMessages : AcceptEncoded(parameters);
+        accept = page.EndsAtStableOffset ? new(accept) { [ReadBarrier.StableHeader] = "true" } : accept;
         string limitPart = start.IsLast
             ? ""
             : string.Create(CultureInfo.InvariantCulture, $"&limit={limit}&waitMs={(long)waiting.TotalMilliseconds}");
@@ -241,6 +242,7 @@ public sealed partial class WiberClient
         TimestampOrder? order = null,
         CancellationToken cancellationToken = default)
     {
+        page = consistency == ReadConsistency.Linearizable ? page : page with { EndsAtStableOffset = true };
         Task<FetchAnswer> FetchAsync(ReadConsistency asked) =>
             FetchPageAsync(topic, page, partition, filter, asked, order, cancellationToken);
 

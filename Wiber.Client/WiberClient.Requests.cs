@@ -144,10 +144,9 @@ public sealed partial class WiberClient
     {
         try
         {
-            FetchAnswer page = await FetchAsync(
+            FetchAnswer page = await FetchPageAsync(
                 duplicate.Topic,
-                FetchStart.At(duplicate.Offset ?? 0),
-                limit: 1,
+                new(FetchStart.At(duplicate.Offset ?? 0), Limit: 1) { EndsAtStableOffset = true },
                 partition: duplicate.Partition,
                 consistency: ReadConsistency.Linearizable,
                 cancellationToken: cancellationToken).ConfigureAwait(false);

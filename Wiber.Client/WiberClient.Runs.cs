@@ -141,7 +141,8 @@ public sealed partial class WiberClient
                 {
                     FetchAnswer page = await FetchPageAsync(
                         result.Topic,
-                        new(FetchStart.At(result.Offset!.Value), Limit: Math.Min(results.Length, EarlierJobsPerPage)),
+                        new(FetchStart.At(result.Offset!.Value), Limit: Math.Min(results.Length, EarlierJobsPerPage))
+                            { EndsAtStableOffset = true },
                         result.Partition,
                         consistency: ReadConsistency.Linearizable,
                         cancellationToken: cancellationToken).ConfigureAwait(false);

@@ -144,10 +144,10 @@ internal sealed class MirroredCluster(MirrorSide side, string name)
         }
     }
 
-    /// <summary>Fetches a page that includes all acknowledged messages, and the dead letters that were sent back.</summary>
+    /// <summary>Fetches a page that includes all acknowledged messages up to the stable offset, and dead letters that were sent back.</summary>
     public Task<FetchAnswer> FetchAsync(
         string topic, int partition, FetchStart start, int limit, CancellationToken cancellationToken) => Client.FetchPageAsync(
-            topic, new(start, limit) { IsPooled = !IsKafka }, partition, consistency: ReadConsistency.Linearizable,
+            topic, new(start, limit) { IsPooled = !IsKafka, EndsAtStableOffset = true }, partition,
             cancellationToken: cancellationToken);
 
     /// <summary>Returns the message at an offset, or null if there is none.</summary>

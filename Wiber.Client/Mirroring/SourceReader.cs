@@ -25,7 +25,7 @@ internal sealed class SourceReader(PartitionPair pair, MirrorCheckpoint checkpoi
         TimeSpan wait = isFollowing ? Timing.LimitWait(FollowWait, _hadMessages) : TimeSpan.Zero;
         Task<FetchAnswer> FetchPageAsync(TimeSpan allowed) => source.Client.FetchPageAsync(
             pair.Topic,
-            new(FetchStart.At(from), MirroredCluster.PageMessages, Wait: allowed) { IsPooled = _pooled is not null },
+            new(FetchStart.At(from), MirroredCluster.PageMessages, Wait: allowed) { IsPooled = _pooled is not null, EndsAtStableOffset = true },
             pair.Partition,
             consistency: isFollowing ? ReadConsistency.Local : ReadConsistency.Linearizable,
             cancellationToken: cancellationToken);

@@ -127,6 +127,12 @@ internal readonly record struct PageRequest(FetchStart Start, int Limit, int? By
     /// <summary>Whether the fetch counts toward <see cref="FetchPool.Connections"/>, unless it is a long poll.</summary>
     public bool IsPooled { get; init; }
 
+    /// <summary>
+    /// Whether a linearizable page does not wait for transactions that hide acknowledged messages. Set it to look up a known message,
+    /// or if the caller accounts for the hidden messages itself.
+    /// </summary>
+    public bool EndsAtStableOffset { get; init; }
+
     /// <summary>The confirmation that the page shares with the other pages of its read, or null.</summary>
     public ReadBarrier? Barrier { get; init; }
 }

@@ -10,6 +10,9 @@ internal sealed class ReadBarrier
 {
     public const string Header = "Wiber-Read-Index";
 
+    /// <summary>See <see cref="PageRequest.EndsAtStableOffset"/>.</summary>
+    public const string StableHeader = "Wiber-Read-Stable";
+
     private string? _index;
 
     /// <summary>Every node has applied index 0, so the read is local. Unlike a query parameter, older nodes accept this on any route.</summary>

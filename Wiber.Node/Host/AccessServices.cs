@@ -19,7 +19,7 @@ internal sealed class AccessServices : IAsyncDisposable
     {
         int electionMs = parts.Settings.Cluster.Raft.ElectionTimeoutMsMax;
         _leadership = new Leadership(replica.Loop, addresses, electionMs);
-        _gate = new ReadGate(replica.Loop, _leadership, replica.Applier, parts.Stopping);
+        _gate = new ReadGate(replica.Loop, _leadership, replica.Applier, data.Broker, parts.Stopping);
         _stall = new StallWatch(replica.GetStatus, () => replica.AppliedIndex, electionMs);
         _peers = new TokenPeers(data.Self, replica.Loop, addresses, client);
         if (parts.Security.Tokens is { } store)

@@ -45,7 +45,8 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
     private async Task<bool> IsReplacedAsync(Message message)
     {
         FetchAnswer page = await _client.Value.FetchPageAsync(
-            message.Topic, new(FetchStart.At(message.Offset), Limit: 1), message.Partition).ConfigureAwait(false);
+            message.Topic, new(FetchStart.At(message.Offset), Limit: 1) { EndsAtStableOffset = true }, message.Partition)
+            .ConfigureAwait(false);
         return page.Messages is [var stored] && stored.Offset == message.Offset && stored.Timestamp != message.Timestamp;
     }
 

@@ -42,8 +42,8 @@ internal sealed class RecreatedTopicCheck
         {
             try
             {
-                FetchAnswer page =
-                    command.Await(token => client.FetchPageAsync(topic, new(from, Limit: 1), partition, cancellationToken: token));
+                FetchAnswer page = command.Await(token => client.FetchPageAsync(
+                    topic, new(from, Limit: 1) { EndsAtStableOffset = true }, partition, cancellationToken: token));
                 return page.Messages is [var message, ..] ? message : null;
             }
             catch (WiberApiException error) when (!error.IsTransient || error.Code == WiberErrorCodes.ArchiveUnavailable)

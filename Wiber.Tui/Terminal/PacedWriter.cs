@@ -17,6 +17,9 @@ internal sealed class PacedWriter(TextWriter inner, Action drain, TimeProvider t
 
     private static readonly TimeSpan FastRead = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>A longer read returns to single lines. A shorter one only halves the batch, which may be too large for a fast reader.</summary>
+    private static readonly TimeSpan SlowRead = TimeSpan.FromMilliseconds(100);
+
     private int _fastReads;
     private volatile int _unreadLines;
 
@@ -44,8 +47,10 @@ internal sealed class PacedWriter(TextWriter inner, Action drain, TimeProvider t
     /// <summary>Returns when the reader has taken every line.</summary>
     public override void Flush()
     {
+        long start = time.GetTimestamp();
         inner.Flush();
         drain();
+        _fastReads = time.GetElapsedTime(start) < SlowRead ? _fastReads : 0;
         _unreadLines = 0;
     }
 }

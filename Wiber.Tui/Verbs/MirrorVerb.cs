@@ -216,8 +216,8 @@ internal static class MirrorVerb
         for (TimeSpan timeout = FirstProbeTimeout; ; timeout = Timeout.InfiniteTimeSpan)
         {
             Task probe = mirror.Partitions is [var first, ..]
-                ? client.FetchAsync(
-                    first.Topic, FetchStart.Latest, 1, partition: 0, consistency: ReadConsistency.Linearizable,
+                ? client.FetchPageAsync(
+                    first.Topic, new(FetchStart.Latest, Limit: 1) { EndsAtStableOffset = true }, partition: 0,
                     cancellationToken: cancellationToken)
                 : client.GetTopicsAsync(cancellationToken);
             try

@@ -197,7 +197,11 @@ internal static class ReceiveVerb
         // A committed line must have left this process's buffer, and the pipe.
         await using var paced = new PacedWriter(context.Output, () => StandardPipe.Drain(context.CancellationToken), TimeProvider.System);
         await using var output = new UnforgivingWriter(isPaced ? paced : context.Output);
-        options = options with { BeforeCommit = token => isPaced && !paced.HasUnreadLines ? Task.CompletedTask : output.FlushAsync(token) };
+        options = options with
+        {
+            BeforeCommit = token => isPaced && !paced.HasUnreadLines ? Task.CompletedTask : output.FlushAsync(token),
+            BeforeCommitAwaitsProcessing = isPaced,
+        };
         await using GroupConsumer consumer = await GroupConsumer.JoinAsync(client, group, options, context.CancellationToken);
         context.Error.WriteLine($"wiber: {ConsumerArguments.Describe(consumer, options)}");
         await MessagePrinter.PrintAsync(context, output, consumer.ReceiveAsync, countMax);

@@ -344,8 +344,8 @@ internal sealed class QueueWorker(
         try
         {
             FetchAnswer page = await client.FetchPageAsync(
-                job.Topic, new(FetchStart.At(job.Offset), Limit: 1), job.Partition, cancellationToken: cancellationToken)
-                .ConfigureAwait(false);
+                job.Topic, new(FetchStart.At(job.Offset), Limit: 1) { EndsAtStableOffset = true }, job.Partition,
+                cancellationToken: cancellationToken).ConfigureAwait(false);
             message = page.Messages.FirstOrDefault(each => each.Offset == job.Offset);
         }
         catch (WiberApiException)

@@ -32,7 +32,7 @@ internal sealed class BatchFetchEndpoint(
     {
         BatchFetchQuery query = BatchFetchQuery.Read(context);
         limits.RequireAnswerRoom(Caller.Of(context.Request));
-        await gate.PassReadAsync(context, query.Consistency);
+        await gate.PassReadAsync(context, query.Consistency, (query.Topic, query.Partition ?? 0));
         if (broker.FindBounds(query.Topic, query.Partition ?? 0) is null)
         {
             await gate.ConfirmAbsenceAsync(context.RequestAborted);

@@ -33,7 +33,7 @@ internal sealed class FetchEndpoint(
     {
         FetchQuery query = FetchQuery.Read(context);
         limits.RequireAnswerRoom(Caller.Of(context.Request));
-        await gate.PassReadAsync(context, query.Consistency);
+        await gate.PassReadAsync(context, query.Consistency, (query.Topic, query.Partition));
         if (query is { Start.Kind: StartKind.Latest, Consistency: ReadGate.Local })
         {
             // A follower starts here. Without a majority it starts too early, because waiting for one would skip messages.

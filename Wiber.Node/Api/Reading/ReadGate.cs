@@ -1,7 +1,11 @@
 using System.Globalization;
+using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using ReadBarrier = Wiber.Client.Reading.ReadBarrier;
@@ -10,7 +14,7 @@ using Remedies = Wiber.Client.Api.Remedies;
 namespace Wiber.Node.Api.Reading;
 
 /// <summary>Holds a read back until this node may answer it with the consistency that was asked for.</summary>
-internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier applier, CancellationToken stopping)
+internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier applier, MessageBroker broker, CancellationToken stopping)
 {
     /// <summary>What this node has applied; it may be a moment behind.</summary>
     public const string Local = "local";
@@ -33,11 +37,12 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
 
     /// <summary>Admits a read that takes the <c>consistency</c> parameter, and that any node serves.</summary>
     /// <exception cref="ProblemException">The read was not confirmed in time.</exception>
-    public Task PassReadAsync(HttpContext context) => PassReadAsync(context, Query.Choice(context.Request, "consistency", Linearizable, Local));
+    public Task PassReadAsync(HttpContext context, (string Topic, int? Partition)? messages = null) =>
+        PassReadAsync(context, Query.Choice(context.Request, "consistency", Linearizable, Local), messages);
 
     /// <summary>Admits a read whose caller could have chosen a local one. See <see cref="ReadBarrier"/> for its later pages.</summary>
     /// <exception cref="ProblemException">Another node leads, or the read was not confirmed in time.</exception>
-    public async Task PassReadAsync(HttpContext context, string consistency)
+    public async Task PassReadAsync(HttpContext context, string consistency, (string Topic, int? Partition)? messages = null)
     {
         bool isConfirmed = consistency == Linearizable && Query.Header(context.Request, ReadBarrier.Header) <= applier.AppliedIndex.Value;
         try
@@ -51,7 +56,45 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
 
         if (consistency == Linearizable && !isConfirmed)
         {
-            context.Response.Headers[ReadBarrier.Header] = applier.AppliedIndex.Value.ToString(CultureInfo.InvariantCulture);
+            if (messages is { } read && !context.Request.Headers.ContainsKey(ReadBarrier.StableHeader))
+            {
+                // Wiber.Client retries, and must receive the error before its attempt times out.
+                int timeoutMs = ForwardRule.IsWiberClient(context.Request) ? ApiLimits.PositionTimeoutMs : ApiLimits.ReadTimeoutMs;
+                await WaitForTransactionsAsync(
+                    read, Caller.Of(context.Request), timeoutMs, Remedies.ReadLocally + Remedies.LocalParameter, context.RequestAborted);
+            }
+
+            // The index covers the ends of those transactions, so later pages need not wait.
+            context.Response.Headers[ReadBarrier.Header] = broker.AppliedIndex.Value.ToString(CultureInfo.InvariantCulture);
+        }
+    }
+
+    /// <summary>Waits for the transactions that hide acknowledged messages now. Call it after the read is confirmed.</summary>
+    /// <exception cref="ProblemException">One of them is still open.</exception>
+    public async Task WaitForTransactionsAsync(
+        (string Topic, int? Partition) read, Caller caller, int timeoutMs, string remedy, CancellationToken aborted)
+    {
+        long deadline = Environment.TickCount64 + timeoutMs;
+        foreach ((TopicPartition partition, long end) in broker.FindAcknowledgedEnds(read.Topic, read.Partition))
+        {
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);
+            timeout.CancelAfter((int)Math.Max(1, deadline - Environment.TickCount64));
+            try
+            {
+                await broker.WaitForMessagesAsync(read.Topic, partition.Topic, partition.Partition, end - 1, timeout.Token);
+            }
+            catch (Exception error) when (error is OperationCanceledException or TooManyWaitersException && !aborted.IsCancellationRequested)
+            {
+                TransactionDescription? open = broker.Transactions.DescribeOpen()
+                    .FirstOrDefault(each => each.Partitions.Any(written => written.Partition == partition && written.FirstOffset < end));
+                if (open is not null)
+                {
+                    string producer = caller.May(ClientAction.DescribeTransaction, open.Id) ? $"\"{open.Id}\"" : "another client";
+                    throw new ProblemException(Problem.NotReady(
+                        $"the open transaction of {producer} hides acknowledged messages in {read.Topic}[{partition.Partition}]; "
+                        + $"retry after it has ended (wiber transactions lists and aborts it){remedy}"));
+                }
+            }
         }
     }
 

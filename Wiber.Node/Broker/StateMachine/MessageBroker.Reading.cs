@@ -158,6 +158,16 @@ internal sealed partial class MessageBroker
     /// <summary>The stable offset of the partition, or of each of the topic's.</summary>
     public TopicCursor FindEnd(string topic, int? partition) => FindEach(topic, partition, each => each.StableOffset);
 
+    /// <summary>
+    /// The partitions with an open transaction, each with its <see cref="PartitionState.FindAcknowledgedEnd"/>. The topics that teams
+    /// share have none, because one team must not block the reads of another.
+    /// </summary>
+    public (TopicPartition Partition, long End)[] FindAcknowledgedEnds(string topic, int? partition) =>
+        !IsReadPastStable(topic) && TryFind(topic, partition, out IReadOnlyList<PartitionState> partitions, out _)
+            ? [.. partitions.Where(each => each.HasOpenTransaction)
+                .Select(each => (new TopicPartition(each.Topic, each.Partition), each.FindAcknowledgedEnd()))]
+            : [];
+
     /// <summary>Completes when the partition's end is behind <paramref name="offset"/>; the topic need not exist yet.</summary>
     /// <exception cref="TooManyWaitersException"><see cref="BrokerLimits.WaitersMax"/> readers wait already.</exception>
     /// <exception cref="OperationCanceledException">The token was cancelled.</exception>

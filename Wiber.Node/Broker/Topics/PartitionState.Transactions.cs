@@ -21,7 +21,7 @@ internal sealed partial class PartitionState
     // The base offset of a transactional entry between HoldEnd and AddUndecided.
     private long _appendingFrom = long.MaxValue;
 
-    /// <summary>For the applying thread.</summary>
+    /// <summary>Outside the applying thread, the result may be outdated by a later entry.</summary>
     public bool HasOpenTransaction => _firstUndecided != NoOpenTransaction;
 
     /// <summary>The first offset of the oldest open transaction, or the end.</summary>
@@ -133,6 +133,24 @@ internal sealed partial class PartitionState
         lock (_gate)
         {
             return from < to ? _aborted?.CountBetween(from, to) ?? 0 : 0;
+        }
+    }
+
+    /// <summary>The stable offset at which readers have every message that is neither undecided nor aborted now.</summary>
+    public long FindAcknowledgedEnd()
+    {
+        lock (_gate)
+        {
+            long end = Math.Min(_appendingFrom, _row.EndOffset);
+            (long low, long high) = (Stable, end);
+            while (low < high)
+            {
+                long middle = low + ((high - low) / 2);
+                long uncommitted = CountAborted(middle, end) + _undecided!.Sum(written => written.CountBetween(middle, end));
+                (low, high) = uncommitted < end - middle ? (middle + 1, high) : (low, middle);
+            }
+
+            return low;
         }
     }
 

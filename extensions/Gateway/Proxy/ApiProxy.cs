@@ -16,7 +16,10 @@ internal sealed class ApiProxy(GatewayContext gateway)
     private const string EventStream = "text/event-stream";
 
     private static readonly string[] PassedHeaders =
-        ["Accept", "Content-Encoding", "Last-Event-ID", WiberHeaders.Producer, WiberHeaders.Sequence, ReadBarrier.Header];
+    [
+        "Accept", "Content-Encoding", "Last-Event-ID", WiberHeaders.Producer, WiberHeaders.Sequence, ReadBarrier.Header,
+        ReadBarrier.StableHeader,
+    ];
 
     private static readonly string[] AnsweredHeaders = ["Location", "Wiber-Next-Offset", "Wiber-End-Offset", ReadBarrier.Header];
 

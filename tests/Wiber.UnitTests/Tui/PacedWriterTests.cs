@@ -30,4 +30,22 @@ public sealed class PacedWriterTests
             time.Advance(TimeSpan.FromMilliseconds(readMs));
         }
     }
+
+    [Fact]
+    public void One_slow_flush_returns_to_single_lines()
+    {
+        var time = new ManualClock();
+        TimeSpan read = TimeSpan.Zero;
+        using var writer = new PacedWriter(TextWriter.Null, () => time.Advance(read), time);
+        for (int i = 0; i < 10_000; i++)
+        {
+            writer.WriteLine("line");
+        }
+
+        read = TimeSpan.FromSeconds(1);
+        writer.Flush();
+        writer.WriteLine("line");
+
+        Assert.False(writer.HasUnreadLines);
+    }
 }

@@ -150,6 +150,7 @@ internal sealed class LineSession : ClientSession
         await Gate.ConfirmAcrossElectionAsync(waitsForLeader: true, Ended);
         if (history.Count > 0)
         {
+            await Gate.WaitForTransactionsAsync((history.Topic, null), Access.Caller, ApiLimits.ReadTimeoutMs, remedy: "", Ended);
             var pages = new HistoryPages(Node.Broker, history.Topic, history.Count, Ended);
             Node.Limits.RequireAnswerRoom(Access.Caller);
             while (pages.Take() is { } messages)

@@ -43,7 +43,7 @@ internal sealed class SeedsReadEndpoint(MessageBroker broker, NodeLimits limits,
     {
         try
         {
-            await gate.PassReadAsync(context);
+            await gate.PassReadAsync(context, (SeedsTopic.Name, SeedsTopic.Partition));
         }
         catch (ProblemException error) when (error.Problem.Code == ProblemCode.NoLeader)
         {

@@ -38,7 +38,7 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
     {
         _node = node;
         LogProposer proposer = node.Get<LogProposer>();
-        var gate = new ReadGate(node.Get<ReplicaLoop>(), node.Get<Leadership>(), node.Get<Applier>(), CancellationToken.None);
+        var gate = new ReadGate(node.Get<ReplicaLoop>(), node.Get<Leadership>(), node.Get<Applier>(), node.Broker, CancellationToken.None);
         _coordinator = new GroupCoordinator(node.Broker, node.Get<ReplicaLoop>(), proposer, gate, node.Get<FatalErrors>());
         _membership = new MembershipAnswer(_coordinator, node.Cluster.Limits);
         _offsets = new GroupOffsetsAnswer(node.Broker, _coordinator, proposer);

@@ -52,7 +52,7 @@ public sealed class TransactionTests : IAsyncLifetime
         Assert.Equal(KafkaError.None, await producer.StageAsync("g", "t", 7));
         await PublishAsync("plain");
         Assert.Equal((KafkaError.UnstableOffsetCommit, -1), await FetchOffsetAsync("g"));
-        Assert.Empty(await ReadAsync());
+        Assert.Empty(await ReadAsync(consistency: "local"));
         Assert.Equal((2, 0), (await FindEndAsync(isolation: 0), await FindEndAsync(isolation: 1)));
         Assert.Equal(KafkaError.None, await producer.EndAsync(isCommit: false));
         Assert.Equal((KafkaError.None, -1), await FetchOffsetAsync("g"));
@@ -69,6 +69,47 @@ public sealed class TransactionTests : IAsyncLifetime
         Assert.Equal(KafkaError.InvalidTxnState, await retry.EndAsync(isCommit: false));
         Assert.Equal(KafkaError.None, await retry.EndAsync(isCommit: true));
         Assert.Equal(((short)(isSecondProtocol ? 2 : 0), producer.Epoch), (producer.Epoch, retry.Epoch));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_read_fails_while_a_transaction_hides_an_acknowledged_message(bool isPlain)
+    {
+        WireProducer open = await StartAsync("billing-1");
+        WireProducer other = await StartAsync("other");
+        await WriteAsync(open, "undecided");
+        await WriteAsync(other, "aborted");
+        await other.EndAsync(isCommit: false);
+        await WriteAsync(other, "committed");
+        Assert.Empty(await ReadAsync());
+
+        await (isPlain ? PublishAsync("plain") : other.EndAsync(isCommit: true));
+
+        using var impatient = new WiberClient([_node.Http.BaseAddress!], LongTimeouts.Client with { CallTimeout = TimeSpan.FromSeconds(5) });
+        WiberApiException[] errors = await Task.WhenAll(
+            Assert.ThrowsAsync<WiberApiException>(() => impatient.FetchAsync("t", FetchStart.Earliest)),
+            Assert.ThrowsAsync<WiberApiException>(() => impatient.FetchBatchesAsync("t", partition: 0, offset: 0)));
+        Assert.All(errors, error => Assert.True(error.IsTransient));
+        Assert.All(errors, error => Assert.Matches(@"""billing-1"" hides .* t\[0\].*wiber transactions.*ReadConsistency.Local", error.Detail));
+        Assert.Empty(await ReadAsync(consistency: "local"));
+        Assert.Empty((await _client.FetchPageAsync("t", new(FetchStart.Earliest, Limit: 1) { EndsAtStableOffset = true }, 0)).Messages);
+    }
+
+    [Fact]
+    public async Task A_read_waits_only_for_the_transactions_that_hide_a_message_acknowledged_before_it()
+    {
+        WireProducer hiding = await StartAsync("hiding");
+        await WriteAsync(hiding, "committed");
+        await PublishAsync("plain");
+        await WriteAsync(await StartAsync("later"), "undecided");
+        Task<string[]> read = ReadAsync();
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(_node.Broker.WaiterCount > 0), "the read to wait");
+
+        await PublishAsync("after the read began");
+        await hiding.EndAsync(isCommit: true);
+
+        Assert.Equal(["committed", "plain"], await read);
     }
 
     [Fact]
@@ -120,7 +161,7 @@ public sealed class TransactionTests : IAsyncLifetime
         await PublishAsync("plain");
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
 
-        string response = await _node.Http.GetStringAsync("/v1/topics/t/messages?waitMs=60000", deadline.Token);
+        string response = await _node.Http.GetStringAsync("/v1/topics/t/messages?waitMs=60000&consistency=local", deadline.Token);
 
         Assert.Equal(["plain"], Payloads(JsonDocument.Parse(response).RootElement));
         Assert.Equal(KafkaError.InvalidTxnState, await producer.EndAsync(isCommit: true));
@@ -280,8 +321,8 @@ public sealed class TransactionTests : IAsyncLifetime
         response.EnsureSuccessStatusCode();
     }
 
-    private async Task<string[]> ReadAsync(string topic = "t") =>
-        Payloads(await _node.Http.GetFromJsonAsync<JsonElement>($"/v1/topics/{topic}/messages?consistency=linearizable"));
+    private async Task<string[]> ReadAsync(string topic = "t", string consistency = "linearizable") =>
+        Payloads(await _node.Http.GetFromJsonAsync<JsonElement>($"/v1/topics/{topic}/messages?consistency={consistency}"));
 
     private async Task<long> FindEndAsync(sbyte isolation)
     {
