@@ -218,7 +218,7 @@ Describe 'A declared queue' {
         [pscustomobject] @{ client = '$(exit 1)'; Force = 'False'; WhatIf = $true; ErrorAction = 'Ignore' },
             @{ Days = '2'; Force = $true; More = @{ a = 1 } }, '$true' | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60 |
             Should -Be '$(exit 1)|7|False||True|Continue', '|2|True|1|False|Continue', '$true|7|False||False|Continue'
-        { Register-WiberHandler $queue -FilePath missing.ps1 -ErrorAction Stop } | Should -Throw '*not an existing*'
+        { Register-WiberHandler $queue -FilePath missing.ps1 -Member second -ErrorAction Stop } | Should -Throw '*not an existing*'
     }
 
     It 'warns of old messages, and rejects a second registration without -Member' {
