@@ -208,12 +208,16 @@ public abstract class ClusterCommand : WiberCommand
     }
 
     /// <summary>An exported row names the cluster that it came from, but is often imported to fill another one.</summary>
-    internal void WarnIfRowSelectsCluster()
+    /// <exception cref="CommandException">The row names another cluster than the session's.</exception>
+    internal void RejectRowOfOtherCluster()
     {
         if (Piped is { Current.BaseObject: PSCustomObject } && !Piped.IsArgument(nameof(Config)) && Config is not null
-            && Config != _targetConfig && Target.ToString() != (Session.Current ?? Session.FindConfigured(CurrentFolder)).ToString())
+            && Target.ToString() != (Session.Current ?? Session.FindConfigured(CurrentFolder)).ToString())
         {
-            WriteWarning($"The Config column selects the cluster of {Target}. To use another cluster, specify -Config.");
+            throw CommandException.InvalidArgument(
+                $"the Config column names the cluster of {Target}, which is not the session's; choose the cluster with -Config",
+                "Specify -Config, or remove the column.",
+                Config);
         }
     }
 

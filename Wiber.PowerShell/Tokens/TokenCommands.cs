@@ -96,7 +96,7 @@ public sealed class NewWiberTokenCommand : TokenCommand
 
     internal override void ProcessInput()
     {
-        WarnIfRowSelectsCluster();
+        RejectRowOfOtherCluster();
         ClusterConnection connection = Connect();
         if (!ShouldProcess($"token {Name}", "Create"))
         {

@@ -184,7 +184,7 @@ public sealed class NewWiberTopicCommand : TopicSettingsCommand
 
     internal override void ProcessInput()
     {
-        WarnIfRowSelectsCluster();
+        RejectRowOfOtherCluster();
         ClusterConnection connection = Connect();
         TopicSettings settings = ReadSettings();
         foreach (string name in Topic)

@@ -4,6 +4,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
+using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
 using Wiber.PowerShell.Pipeline;
 
@@ -152,7 +153,9 @@ public sealed class GetWiberTopicCommand : ClusterCommand
             foreach (TopicDescription topic in all.Where(
                 each => pattern.IsMatch(each.Topic) && each.Partitions.Any(one => one.Offline)))
             {
-                WriteWarning($"topic {topic.Topic} has offline partitions, whose messages are not counted");
+                var failure = new Failure("PartitionsOffline", ErrorCategory.ResourceUnavailable, "Start the brokers of these partitions.");
+                Guard(topic.Topic, () => throw new CommandException(
+                    failure, $"topic {topic.Topic} has offline partitions, whose messages are not counted"));
             }
 
             string[] folded =

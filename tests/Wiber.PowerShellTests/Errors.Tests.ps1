@@ -407,9 +407,10 @@ Describe 'Binding' {
             ('Topic,Compact', 'yes,True', 'no,False' | ConvertFrom-Csv | New-WiberTopic).CleanupPolicy | Should -Be compact, delete
         }
 
-        It 'warns once if the rows select another cluster' {
+        It 'rejects rows that select another cluster' {
             $rows = 'a', 'b' | ForEach-Object { [pscustomobject]@{ Topic = $_; Config = "$($cluster.Nodes[0].Uri)" } }
-            @($rows | New-WiberTopic -WhatIf 3>&1) -match 'Config column' | Should -HaveCount 1
+            @($rows | New-WiberTopic -ErrorAction Continue 2>&1) -match 'Config column.*-Config' | Should -HaveCount 2
+            ($rows | New-WiberTopic -Config $cluster.Config).Topic | Should -Be a, b
         }
     }
 }
