@@ -108,6 +108,9 @@ public sealed partial class WiberClient
         first = queue is not null && first?.Attempt is { Outcome: AttemptOutcome.Refused, Error.Code: not WiberErrorCodes.QueueDeleted }
             ? null
             : first;
+
+        // Only the route returns a result for the ID of a delayed message, which KeepFirst needs.
+        first = first?.Attempt.Error?.Code == WiberErrorCodes.IdConflict ? null : first;
         PublishAnswer result = await SendOpenAsync(
             [message], window, identity, DescribeSingle(topic, message, acks, queue, first), ReadSingle, start, cancellationToken)
             .ConfigureAwait(false);

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Wiber.Client.Publishing;
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
@@ -15,7 +14,7 @@ internal static class BatchAnswer
     public static Task WriteAsync(HttpContext context, MessageBroker broker, IReadOnlyList<ApplyOutcome> outcomes, bool keepsFirst)
     {
         var conflicts = new IdConflicts();
-        List<int>[] positions = [.. outcomes.Select(outcome => FindConflicts(Caller.Of(context.Request), broker, outcome, conflicts))];
+        List<int>[] positions = [.. outcomes.Select(outcome => FindConflicts(broker, outcome, conflicts))];
         if (!keepsFirst)
         {
             PublishProblems.RequireNoConflict(conflicts, WriteAll);
@@ -56,10 +55,10 @@ internal static class BatchAnswer
         json.WriteEndArray();
     }
 
-    private static List<int> FindConflicts(Caller caller, MessageBroker broker, ApplyOutcome outcome, IdConflicts conflicts)
+    private static List<int> FindConflicts(MessageBroker broker, ApplyOutcome outcome, IdConflicts conflicts)
     {
         var positions = new List<int>();
-        if (outcome.IsStored && outcome.StoredCount < outcome.Count && caller.May(ClientAction.ReadTopic, outcome.Topic))
+        if (outcome.IsStored && outcome.StoredCount < outcome.Count)
         {
             var originals = Originals.Of(broker, [outcome]);
             positions.AddRange(Enumerable.Range(0, outcome.Count).Where(position => originals.PayloadDiffers(0, position)));

@@ -69,6 +69,7 @@ internal sealed class BatchPublishEndpoint(
             acks = TopicAcks.Quorum;
         }
 
+        targets.ForEach(publisher.RequireNoWaitingConflict);
         var batches = new PendingBatch[targets.Count];
         for (int i = 0; i < batches.Length; i++)
         {

@@ -52,9 +52,9 @@ internal sealed class Originals(MessageBroker broker)
     /// <summary>Whether the original of a message still exists, and has another payload, or is another child.</summary>
     public bool PayloadDiffers(int part, int position) => _different?.Contains((part, position)) == true;
 
-    /// <summary>Reads the messages of a topic that have the ids of delayed messages.</summary>
-    public void LoadDelayed(string topic, ApplyOutcome outcome, int part, (int Partition, long Offset)?[] positions) =>
-        Load(ListDuplicates(topic, outcome, part, i => positions[i]));
+    /// <summary>Reads the originals that the state machine did not find, because they or their duplicates are delayed.</summary>
+    public void LoadDelayed(string topic, MessageBatchReader batch, int part, (int Partition, long Offset)?[] positions) =>
+        Load(ListDuplicates(topic, batch, part, i => positions[i]));
 
     private static DateTimeOffset? ReadDueTime(in MessageView message) =>
         JobStart.ReadDueUs(message) is > 0 and var us ? new CalendarTime(us).Date : null;
@@ -66,13 +66,12 @@ internal sealed class Originals(MessageBroker broker)
         .Select(each => $"{each.Name}\0{each.FindText() ?? Convert.ToBase64String(each.Bytes.GetValueOrDefault().Span)}\0"));
 
     private static List<Duplicate> ListDuplicates(ApplyOutcome outcome, int part) =>
-        ListDuplicates(outcome.Topic, outcome, part, i => outcome[i] is { Duplicate: true } at ? (at.Partition, at.Offset) : null);
+        ListDuplicates(outcome.Topic, outcome.OpenBatch(), part, i => outcome[i] is { Duplicate: true } at ? (at.Partition, at.Offset) : null);
 
-    private static List<Duplicate> ListDuplicates(string topic, ApplyOutcome outcome, int part, Func<int, (int, long)?> findOriginal)
+    private static List<Duplicate> ListDuplicates(string topic, MessageBatchReader batch, int part, Func<int, (int, long)?> findOriginal)
     {
         var duplicates = new List<Duplicate>();
-        MessageBatchReader batch = outcome.OpenBatch();
-        bool areChildren = RunLink.IsIn(outcome.OpenBatch());
+        bool areChildren = RunLink.IsIn(batch);
         while (batch.MoveNext())
         {
             if (findOriginal(batch.Position) is var (partition, offset))

@@ -292,7 +292,7 @@ internal sealed class PublishConnection(
         {
             var originals = Originals.Of(broker, [outcome]);
             timestampUs = originals.FindTime(outcome, outcome[0]);
-            payloadDiffers = originals.PayloadDiffers(0, 0) && caller.May(ClientAction.ReadTopic, outcome.Topic);
+            payloadDiffers = originals.PayloadDiffers(0, 0);
         }
 #pragma warning disable CA1031 // It is stored whatever the log says of its time; what shows damage stops the node.
         catch (Exception exception)

@@ -64,6 +64,12 @@ internal sealed class PublishEndpoint(
             : await publisher.FindConditionalTopicAsync(name, context.RequestAborted);
         RoutedBatch batch = publisher.Begin(topic, partition, identity, holdsJobs, parent);
         AnswerShape shape = ReadMessages(body.Span, isEncoded, isLines, batch);
+        if (!batch.DelaysInPlace && parent is null && expectedOffset is null && publisher.DivertWaitingConflicts(batch) is { } diverting)
+        {
+            batch = diverting;
+            ReadMessages(body.Span, isEncoded, isLines, batch);
+        }
+
         if (parent is null)
         {
             body.ReturnBuffer();
@@ -222,7 +228,7 @@ internal static class PublishAnswer
         IReadOnlyList<MessagePart> places,
         AnswerShape shape,
         bool keepsFirst,
-        (string Topic, Func<HttpContext, string, ApplyOutcome, int, Originals, Task> DeleteConflicts)? delays = null,
+        (string Topic, Func<HttpContext, string, ApplyOutcome, string[], int, Originals, Task<(int, long)?[]>> DeleteConflicts)? delays = null,
         string? overlaps = null)
     {
         string? destination = delays?.Topic;
@@ -234,14 +240,10 @@ internal static class PublishAnswer
             // All delayed messages of a request are in one part.
             if (destination is not null && outcomes[part].Topic == PlannedDelivery.WaitingTopic)
             {
-                taken = Array.ConvertAll(ids[part], id => broker.FindTakenId(destination, id));
-                originals.LoadDelayed(destination, outcomes[part], part, taken);
-                await delays!.Value.DeleteConflicts(response.HttpContext, destination, outcomes[part], part, originals);
+                taken = await delays!.Value.DeleteConflicts(response.HttpContext, destination, outcomes[part], ids[part], part, originals);
             }
         }
 
-        // Without the right to read, a conflict would confirm a guess of another sender's payload. A child has no other sender.
-        bool mayRead = Caller.Of(response.HttpContext.Request).May(ClientAction.ReadTopic, destination ?? outcomes[0].Topic);
         var conflicts = new IdConflicts();
         foreach (MessagePart place in keepsFirst ? [] : places.Where(Differs))
         {
@@ -267,10 +269,8 @@ internal static class PublishAnswer
 
         string FindId(MessagePart place) => (IsRepeatedChild(place) ? FindOriginalId(place) : null) ?? ids[place.Part][place.Position];
 
-        bool Differs(MessagePart place) => IsRepeatedChild(place)
-            ? originals.PayloadDiffers(place.Part, place.Position)
-                || (outcomes[place.Part][place.Position].HasOtherBytes && FindOriginalId(place) is null)
-            : mayRead && originals.PayloadDiffers(place.Part, place.Position);
+        bool Differs(MessagePart place) => originals.PayloadDiffers(place.Part, place.Position)
+            || (IsRepeatedChild(place) && outcomes[place.Part][place.Position].HasOtherBytes && FindOriginalId(place) is null);
 
         void Write(Utf8JsonWriter json, MessagePart place)
         {

@@ -42,6 +42,7 @@ internal sealed class PublishFastPath(
             || !(post.Node.IsEmpty || Ascii.Equals(post.Node, ForwardRule.AnyNode) || Ascii.Equals(post.Node, self.Value))
             || !settings.AnswersTo(new HostString(Encoding.ASCII.GetString(post.Host)).Host)
             || broker.FindDestination(Encoding.ASCII.GetString(post.Topic)) is not { Config.FollowsKeys: false } topic
+            || !publisher.IsReady(topic)
             || !(post.AsksQuorum || topic.Config.Acks == TopicAcks.Quorum)
             || LimitUse.TryOf(limits.RequestBytes, post.Body.Length) is not { } held)
         {
@@ -83,7 +84,8 @@ internal sealed class PublishFastPath(
         try
         {
             RoutedBatch batch = publisher.Begin(topic, null, post.Identity);
-            if (MessageJsonReader.ReadDocument(post.Body, batch) || batch.HasDelayed)
+            if (MessageJsonReader.ReadDocument(post.Body, batch) || batch.HasDelayed
+                || publisher.MayHaveWaitingIds(topic.Name, batch.Parts[0].Body.Span))
             {
                 return null;
             }

@@ -55,6 +55,7 @@ internal sealed partial class Publisher
         }
 
         EncodedBatch plain = batch.Seal(0);
+        RequireNoWaitingConflict(topic.Name, plain.Body);
         EncodedBatch conditional =
             plain with { Proposal = Proposal.Of(EntryKind.Messages, broker.AddCondition(plain.Body, expectedOffset)) };
         PendingBatch[] parts = [new(AdmittedBatch.Admit(admission, caller, topic, conditional)) { ContinuesInline = !topic.Config.FollowsKeys }];

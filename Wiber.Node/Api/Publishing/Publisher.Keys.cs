@@ -18,9 +18,10 @@ internal sealed partial class Publisher
 {
     private const int DeletionsInFlightMax = 256;
 
-    /// <summary>Finds a topic that can be written without a wait. A new leader must first apply the keys of its predecessors.</summary>
-    public TopicDescription? FindReadyTopic(string name) =>
-        broker.FindDestination(name) is { } topic && (!topic.Config.FollowsKeys || gate.IsTermConfirmed) ? topic : null;
+    /// <summary>Finds a topic that can be written without a wait.</summary>
+    public TopicDescription? FindReadyTopic(string name) => broker.FindDestination(name) is { } topic && IsReady(topic) ? topic : null;
+
+    public bool IsReady(TopicDescription topic) => !NeedsAppliedTerm(topic) || gate.IsTermConfirmed;
 
     /// <summary>Checks the partitions of the batches that one request has for a topic that follows keys.</summary>
     /// <exception cref="ProblemException">A key would be left behind, or a retry be stored twice.</exception>
@@ -61,12 +62,13 @@ internal sealed partial class Publisher
     {
         try
         {
-            foreach (DeleteMessage[] chunk in outcomes.SelectMany(broker.PlanOutdated).Chunk(DeletionsInFlightMax))
+            List<DeleteMessage> deletions = broker.PlanOutdated(outcomes, out bool isComplete);
+            foreach (DeleteMessage[] chunk in deletions.Chunk(DeletionsInFlightMax))
             {
                 await Task.WhenAll(chunk.Select(deletion => proposer.ProposeAsync(deletion, Caller.Cluster)));
             }
 
-            return true;
+            return isComplete;
         }
         catch (ProblemException)
         {
@@ -80,6 +82,9 @@ internal sealed partial class Publisher
         return batch;
     }
 
+    /// <summary>A new leader must first apply the keys and the delayed messages of its predecessors.</summary>
+    private bool NeedsAppliedTerm(TopicDescription topic) => topic.Config.FollowsKeys || HasWaitingTopic;
+
     private void RequireKeyPartition(string topic, MessageBatchReader batch)
     {
         // A condition fails by itself in the wrong partition.
@@ -88,7 +93,14 @@ internal sealed partial class Publisher
         while (batch.MoveNext())
         {
             hasTombstone |= batch.Current.IsPayloadNull;
-            if (isChosenByClient && broker.ListLatest(topic, batch.Current.Key) is [{ IsTombstone: false } value, ..]
+            if (batch.ExpectedOffset is null && broker.IsKeyBlocked(topic, batch.Current.Key))
+            {
+                throw new ProblemException(Problem.NotReady(
+                    $"the key \"{TerminalText.Escape(Encoding.UTF8.GetString(batch.Current.Key))}\" is in several partitions of the compacted "
+                    + $"topic \"{topic}\", and an open transaction hides one of its messages, so nothing was stored; retry after it ends"));
+            }
+
+            if (isChosenByClient && broker.ListLatest(topic, batch.Current.Key, out _) is [{ IsTombstone: false } value, ..]
                 && value.Partition != batch.Partition)
             {
                 throw new ProblemException(Problem.InvalidMessage(

@@ -46,7 +46,7 @@ internal sealed partial class Publisher(
     {
         if (broker.FindDestination(name) is { } known)
         {
-            if (known.Config.FollowsKeys)
+            if (NeedsAppliedTerm(known))
             {
                 await gate.ConfirmTermAsync(caller.Request?.HttpContext.RequestAborted ?? CancellationToken.None);
             }
@@ -121,6 +121,7 @@ internal sealed partial class Publisher(
 
         var encoded = new EncodedBatch(new Proposal(EntryKind.Messages, record, bodyBytes, Crc32C.Compute(body)), payloadBytes);
         var admitted = AdmittedBatch.Admit(admission, caller, topic, encoded);
+        RequireNoWaitingConflict(topic.Name, body);
         if (topic.Config.FollowsKeys)
         {
             RequireKeyPartitions(topic.Name, [admitted.Proposal]);
@@ -314,6 +315,12 @@ internal sealed class RoutedBatch(
 
     public JobParent? Parent { get; init; }
 
+    /// <summary>
+    /// The ids, by position in the request, that belong to delayed messages with other payloads. The messages at these positions
+    /// are stored as delayed ones, which are compared with the waiting originals and are never delivered before them.
+    /// </summary>
+    public IReadOnlyDictionary<int, string>? Diverted { get; set; }
+
     /// <summary>Whether some of the messages wait for their time.</summary>
     public bool HasDelayed { get; private set; }
 
@@ -342,8 +349,8 @@ internal sealed class RoutedBatch(
     /// <summary>Whether one of the <see cref="Parts"/> is for the topic of delayed messages.</summary>
     public bool IsDelayed(int part) => _partitions[part] == Waiting;
 
-    /// <summary>An empty batch that routes the same children to the same partitions.</summary>
-    public RoutedBatch CreateEmpty(JobParent parent) =>
+    /// <summary>An empty batch that routes the same messages to the same partitions.</summary>
+    public RoutedBatch CreateEmpty(JobParent? parent) =>
         new(topic, route, identity, payloadBytesMax) { Calendar = Calendar, DelaysInPlace = DelaysInPlace, Parent = parent };
 
     /// <summary>Finishes one of the <see cref="Parts"/>, which gives its buffer away.</summary>
@@ -354,8 +361,15 @@ internal sealed class RoutedBatch(
     }
 
     /// <summary>Adds a message, or says why it cannot be; then nothing changed.</summary>
-    public bool TryAdd(in MessageContent message, out MessageBatchError error) =>
-        Parent is null ? TryAdd(message, route.Of(message.Key), null, out error) : TryAddJob(message, due: null, out error);
+    public bool TryAdd(in MessageContent message, out MessageBatchError error)
+    {
+        if (Diverted?.GetValueOrDefault(Count) is { } id)
+        {
+            return TryAddDelayed(message, id, Calendar().Date, out error);
+        }
+
+        return Parent is null ? TryAdd(message, route.Of(message.Key), null, out error) : TryAddJob(message, due: null, out error);
+    }
 
     /// <exception cref="ProblemException">The message cannot be added.</exception>
     public void Add(in MessageContent message)
@@ -378,6 +392,11 @@ internal sealed class RoutedBatch(
     public bool TryAddCurrent(in MessageBatchReader source, out MessageBatchError error)
     {
         MessageView message = source.Current;
+        if (Diverted?.ContainsKey(Count) == true)
+        {
+            return TryAdd(StoredContent.With(message, id: null, message.Headers.ToArray()), out error);
+        }
+
         bool hasKey = message.Has(MessageFields.Key);
         int part = FindPart(route.Of(hasKey ? message.Key : default(MessageField)), isSpread: hasKey && route.Chosen is null);
         int payloadBytes = message.Payload.Length;

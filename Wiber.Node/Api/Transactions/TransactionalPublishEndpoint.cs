@@ -119,6 +119,12 @@ internal sealed class TransactionalPublishEndpoint(
             sequences[(target.Topic, target.Partition)] = first + target.Count;
             EncodedBatch batch = Mark(target, new RecordNumbers(producer.ProducerId, producer.Epoch, first));
             Broker.Model.TopicDescription topic = await publisher.FindTopicAsync(target.Topic, caller);
+            publisher.RequireNoWaitingConflict(target);
+            if (topic.Config.FollowsKeys && !target.IsMirrored)
+            {
+                publisher.RequireKeyPartitions(topic.Name, [batch.Proposal]);
+            }
+
             batches.Add(new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, batch)));
         }
 

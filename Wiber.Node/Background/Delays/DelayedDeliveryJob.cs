@@ -171,7 +171,7 @@ internal sealed class DelayedDeliveryJob(
 
     private DeliveryRound TakeDue(CalendarTime now)
     {
-        var round = new DeliveryRound(broker, _schedule);
+        var round = new DeliveryRound(broker, _schedule, _work);
         while (!round.IsFull && _schedule.TryTakeDue(now, out DuePlace place))
         {
             try
@@ -202,20 +202,21 @@ internal sealed class DelayedDeliveryJob(
         disk.Charge(proposals.Sum(proposal => (long)proposal.Record.Length));
         var delivery = new ProposalBatch(proposals) { IsAtomic = true };
         yield return delivery;
-        var outdated = ProposalBatch.Of(delivery.Results.SelectMany(result => broker.PlanOutdated(result.Outcome)));
+        var outdated = ProposalBatch.Of(broker.PlanOutdated(delivery.Results.Select(result => result.Outcome), out bool isComplete));
         if (outdated.Proposals.Length > 0)
         {
             yield return outdated;
         }
 
-        round.Unindexed.ForEach(place => Retry(place, RemovalPauseUs));
+        round.Blocked.ForEach(place => Retry(place, RemovalPauseUs));
         List<DuePlace> done = round.Homeless;
         LogDropped(done);
+        done.AddRange(round.Conflicts);
         Postpone(round.TooLarge, ApplyStatus.MessageTooLarge);
         Postpone(round.Keyless, ApplyStatus.MissingKey);
         foreach ((DeliveryPart part, ProposalResult result) in parts.Zip(delivery.Results))
         {
-            if (result.Outcome is { IsStored: true } && outdated.IsApplied)
+            if (result.Outcome is { IsStored: true } && outdated.IsApplied && isComplete)
             {
                 done.AddRange(part.Places);
             }

@@ -12,7 +12,7 @@ namespace Wiber.Node.Background.Delays;
 /// Messages that are due, encoded for the partitions that they go to. Each has an id there, its sender's or one that no other message has:
 /// delivered a second time, it is a duplicate.
 /// </summary>
-internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule)
+internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule, DelayedWork work)
 {
     private const int MessagesMax = 1_000;
     private const int BytesMax = 4 * 1024 * 1024;
@@ -44,8 +44,11 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
     /// <summary>Messages without a key whose topic has become compacted. In a batch they would get the others rejected too.</summary>
     public List<DuePlace> Keyless { get; } = [];
 
-    /// <summary>Tombstones whose keys cannot be found until their topic is indexed.</summary>
-    public List<DuePlace> Unindexed { get; } = [];
+    /// <summary>Messages whose keys cannot be followed until their topic is indexed, or a transaction ends.</summary>
+    public List<DuePlace> Blocked { get; } = [];
+
+    /// <summary>Messages that would replace an earlier one with their id. Their requests fail, but may not have deleted them.</summary>
+    public List<DuePlace> Conflicts { get; } = [];
 
     /// <summary>Adds a message, unless it was delivered or cancelled before.</summary>
     public void Add(DuePlace place)
@@ -76,9 +79,16 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
             return;
         }
 
-        if (message.IsPayloadNull && topic.Config.FollowsKeys && broker.CountUnindexed(topic.Name) > 0)
+        if (work.HasConflict(stored, planned))
         {
-            Unindexed.Add(place);
+            Conflicts.Add(place);
+            return;
+        }
+
+        if (topic.Config.FollowsKeys
+            && ((message.IsPayloadNull && broker.CountUnindexed(topic.Name) > 0) || broker.IsKeyBlocked(topic.Name, message.Key)))
+        {
+            Blocked.Add(place);
             return;
         }
 

@@ -34,6 +34,7 @@ internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<S
         _retryUs = nextSecondUs;
         foreach (StoredSchedule[] chunk in broker.Schedules.FindDue(now)
             .Where(schedule => disk.FullDisk is null && !mustWait(schedule.Definition))
+            .Where(schedule => !broker.IsKeyBlocked(schedule.Definition.Topic, schedule.Definition.OpenMessage().Key))
             .Chunk(RunsPerBatch))
         {
             Proposal[] proposals = Array.ConvertAll(chunk, schedule => Plan(schedule, now));
@@ -42,7 +43,7 @@ internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<S
                 _retryUs = 0;
                 var runs = new ProposalBatch(proposals);
                 yield return runs;
-                if (runs.Results.SelectMany(result => broker.PlanOutdated(result.Outcome)).ToArray() is [_, ..] deletions)
+                if (broker.PlanOutdated(runs.Results.Select(result => result.Outcome), out _) is [_, ..] deletions)
                 {
                     yield return ProposalBatch.Of(deletions);
                 }

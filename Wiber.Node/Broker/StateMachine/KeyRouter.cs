@@ -28,7 +28,7 @@ internal sealed class KeyRouter(MessageBroker broker)
         (string, KeyHash) name = (topic, KeyHash.Of(0, bytes));
         if (!_found.TryGetValue(name, out int? found))
         {
-            _found[name] = found = broker.ListLatest(topic, bytes) is [var newest, ..] ? newest.Partition : null;
+            _found[name] = found = broker.ListLatest(topic, bytes, out _) is [var newest, ..] ? newest.Partition : null;
         }
 
         // If the partition is newer than the settings, the batch is rejected for its partition count, and is retried.

@@ -1,6 +1,7 @@
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
 
 namespace Wiber.Node.Broker.StateMachine;
@@ -8,41 +9,75 @@ namespace Wiber.Node.Broker.StateMachine;
 // A key across the partitions of a compacted topic. All members are thread-safe.
 internal sealed partial class MessageBroker
 {
-    /// <summary>
-    /// Lists the latest message of a key in each partition, newest first. Of several, it omits those that an open transaction hides.
-    /// </summary>
-    public List<KeyPlace> ListLatest(string topic, ReadOnlySpan<byte> key)
+    /// <summary>Lists the latest message of a key in each partition, newest first. Of several, it omits the undecided ones.</summary>
+    /// <param name="topic">The topic.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="isBlocked">
+    /// Whether an open transaction keeps a write from replacing the key in all partitions: an undecided message can mask a value,
+    /// and a value past the stable offset cannot be deleted.
+    /// </param>
+    public List<KeyPlace> ListLatest(string topic, ReadOnlySpan<byte> key, out bool isBlocked)
     {
-        List<KeyPlace> latest = FindLatest(_state.Topics.Find(topic), key);
-        if (latest.Count < 2)
+        isBlocked = false;
+        TopicState? found = _state.Topics.Find(topic);
+        List<KeyPlace> latest;
+        List<KeyPlace> unstable;
+        lock (_applyGate)
         {
-            return latest;
+            latest = FindLatest(found, key);
+            if (latest.Count < 2)
+            {
+                return latest;
+            }
+
+            unstable = latest.FindAll(place => place.Offset >= found!.Partitions[place.Partition].StableOffset);
         }
 
         // Only the log has the order of messages in different partitions.
-        return
+        List<KeyPlace> ordered =
         [
-            .. latest.Select(place => (Place: place, Entry: FindMessage(topic, place.Partition, place.Offset)?.Entry.Index.Value))
+            .. latest.Select(place => (Place: place, Entry: FindCommittedEntry(topic, place)))
                 .Where(each => each.Entry is not null)
                 .OrderByDescending(each => each.Entry)
                 .Select(each => each.Place),
         ];
+        isBlocked = unstable.Exists(place => !ordered.Contains(place) || (place != ordered[0] && !place.IsTombstone));
+        return ordered;
+    }
+
+    /// <summary>Whether a write of a key must wait for an open transaction. See <see cref="ListLatest"/>.</summary>
+    public bool IsKeyBlocked(string topic, ReadOnlySpan<byte> key)
+    {
+        bool isBlocked = false;
+        if (_state.Topics.Find(topic) is { Config.FollowsKeys: true } found && found.Partitions.Any(each => each.HasOpenTransaction))
+        {
+            ListLatest(topic, key, out isBlocked);
+        }
+
+        return isBlocked;
     }
 
     /// <summary>
-    /// Returns the deletions of the values that the keys of a stored batch still have in other partitions than their newest message.
-    /// A tombstone there would not do: it would become the key's newest message.
+    /// Returns the deletions of the values that the keys of stored batches still have in other partitions than their newest message.
+    /// A tombstone there would not do: it would become the key's newest message. They are incomplete if a key is blocked.
     /// </summary>
-    public List<DeleteMessage> PlanOutdated(ApplyOutcome? outcome)
+    public List<DeleteMessage> PlanOutdated(IEnumerable<ApplyOutcome?> outcomes, out bool isComplete)
     {
+        isComplete = true;
         var deletions = new HashSet<DeleteMessage>();
-        if (outcome is { IsStored: true } && _state.Topics.Find(outcome.Topic) is { Config.FollowsKeys: true } topic)
+        foreach (ApplyOutcome? outcome in outcomes)
         {
+            if (outcome is not { IsStored: true } || _state.Topics.Find(outcome.Topic) is not { Config.FollowsKeys: true } topic)
+            {
+                continue;
+            }
+
             for (MessageBatchReader batch = outcome.OpenBatch(); batch.MoveNext();)
             {
-                deletions.UnionWith(ListLatest(topic.Name, batch.Current.Key).Skip(1)
+                deletions.UnionWith(ListLatest(topic.Name, batch.Current.Key, out bool isBlocked).Skip(1)
                     .Where(place => !place.IsTombstone)
                     .Select(place => new DeleteMessage(topic.Number, place.Partition, place.Offset)));
+                isComplete &= !isBlocked;
             }
         }
 
@@ -61,6 +96,14 @@ internal sealed partial class MessageBroker
                     .Select(each => each.Partition),
             ];
         }
+    }
+
+    private ulong? FindCommittedEntry(string topic, KeyPlace place)
+    {
+        var read = new TopicRead { Topic = topic, Partition = place.Partition, MessagesMax = 1, BytesMax = 1, SkipsTransactions = true };
+        return Find(read, TopicCursor.At(place.Partition, place.Offset)).Messages is [var found] && found.Offset == place.Offset
+            ? found.Entry.Index.Value
+            : null;
     }
 
     private List<KeyPlace> FindLatest(TopicState? topic, ReadOnlySpan<byte> key)

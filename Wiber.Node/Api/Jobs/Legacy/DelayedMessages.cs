@@ -90,22 +90,21 @@ internal sealed class DelayedMessages(
     }
 
     /// <summary>
-    /// Compares new delayed messages with the earlier ones that wait with their ids, and deletes all whose original has another
-    /// payload. They would otherwise replace it if they are due first.
+    /// Deletes the new delayed messages whose original, waiting or delivered, has another payload. Returns the positions of the
+    /// delivered originals.
     /// </summary>
     /// <exception cref="ProblemException">The deletion was not confirmed.</exception>
-    public async Task DeleteConflictsAsync(HttpContext context, string topic, ApplyOutcome stored, int part, Originals originals)
+    public async Task<(int, long)?[]> DeleteConflictsAsync(
+        HttpContext context, string topic, ApplyOutcome stored, string[] ids, int part, Originals originals)
     {
-        string?[] ids = new string?[stored.Count];
-        for (MessageBatchReader batch = stored.OpenBatch(); batch.MoveNext();)
-        {
-            ids[batch.Position] = PlannedDelivery.Find(batch.Current.Headers.ToArray(), out _)?.Id;
-        }
+        Dictionary<string, long> first = work.FindMessages(topic, ids.ToHashSet(), firstSent: true).ToDictionary();
+        (int, long)? FindEarlier(string id, int position) =>
+            first.TryGetValue(id, out long offset) && offset < stored[position].Offset ? (0, offset) : null;
+        originals.LoadDelayed(stored.Topic, stored.OpenBatch(), part, [.. ids.Select(FindEarlier)]);
 
-        Dictionary<string, long> first = work.FindMessages(topic, ids.OfType<string>().ToHashSet(), firstSent: true).ToDictionary();
-        (int, long)? FindEarlier(string? id, int position) =>
-            id is not null && first.TryGetValue(id, out long offset) && offset < stored[position].Offset ? (0, offset) : null;
-        originals.LoadDelayed(stored.Topic, stored, part, [.. ids.Select(FindEarlier)]);
+        // The topic comes second, because an original can be delivered in between.
+        (int, long)?[] taken = [.. ids.Select(id => broker.FindTakenId(topic, id))];
+        originals.LoadDelayed(topic, stored.OpenBatch(), part, taken);
         int[] conflicts = [.. Enumerable.Range(0, ids.Length).Where(position => originals.PayloadDiffers(part, position))];
         try
         {
@@ -115,6 +114,8 @@ internal sealed class DelayedMessages(
                     chunk.Select(position => broker.FindMessage(stored.Topic, 0, stored[position].Offset)).OfType<StoredMessage>();
                 await DeleteAsync(context, () => Task.FromResult(messages), Caller.Cluster);
             }
+
+            return taken;
         }
         catch (ProblemException)
         {

@@ -84,6 +84,51 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
     }
 
     [Fact]
+    public async Task Another_payload_cannot_take_the_id_of_a_waiting_message()
+    {
+        const string Topic = "reserved";
+        OutgoingMessage first = OutgoingMessage.Text("first") with { Id = "a", Key = "k" };
+        OutgoingMessage second = OutgoingMessage.Text("second") with { Id = "a", Key = "k" };
+        await _client.CreateTopicAsync(new NewTopic { Topic = Topic, CleanupPolicy = CleanupPolicies.Compact });
+        PublishAnswer waiting = await _client.PublishAsync(Topic, first with { Delay = Later });
+        static async Task AssertConflictAsync(Task publish) =>
+            Assert.Equal(WiberErrorCodes.IdConflict, (await Assert.ThrowsAsync<WiberApiException>(() => publish)).Code);
+
+        // Concurrent messages use the pipelined connection.
+        PublishAnswer[] kept =
+            await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => _client.PublishAsync(Topic, second with { KeepFirst = true })));
+        await AssertConflictAsync(_client.PublishAsync(Topic, second));
+        await AssertConflictAsync(_client.PublishAsync(Topic, second with { Delay = TimeSpan.FromMilliseconds(1) }));
+        await AssertConflictAsync(_client.PublishAsync(Topic, second with { ExpectedOffset = OutgoingMessage.NoValue }));
+        await AssertConflictAsync(_client.PublishBatchAsync(Topic, 0, [second]));
+        await AssertConflictAsync(_client.PublishAsync(Topic, [second, OutgoingMessage.Text("other") with { Key = "other" }]));
+        using var content = new StringContent("""{"id":"a","key":"k","payload":"second"}""", null, "application/json");
+        using HttpResponseMessage plain = await node.Http.PostAsync(new Uri($"/v1/topics/{Topic}/messages", UriKind.Relative), content);
+
+        Assert.Equal(409, (int)plain.StatusCode);
+        Assert.All(kept, result => Assert.True(result is { Duplicate: true, PayloadDiffers: true }));
+        Assert.True(IsThere(waiting));
+        Assert.False((await _client.PublishAsync(Topic, first)).Duplicate);
+        Assert.Equal(["other", "first"], (await ReadAsync(Topic, 2)).Select(message => message.GetText()));
+    }
+
+    /// <summary>A leader leaves this state if it fails before it deletes the conflict.</summary>
+    [Fact]
+    public async Task A_conflict_that_was_not_deleted_is_not_delivered()
+    {
+        const string Topic = "crashed";
+        PublishAnswer waiting = await _client.PublishAsync(Topic, OutgoingMessage.Text("first") with { Id = "a", Delay = Later });
+        var planned = new PlannedDelivery { Topic = Topic, Time = DateTimeOffset.UtcNow, Id = "a" };
+
+        PublishAnswer conflict = await _client.PublishAsync(
+            PlannedDelivery.WaitingTopic, OutgoingMessage.Text("second") with { HeaderList = [.. planned.ToHeaders()] });
+        await WaitUntilGoneAsync(conflict);
+
+        Assert.True(IsThere(waiting));
+        Assert.Equal(0, (await _client.GetTopicAsync(Topic)).MessageCount);
+    }
+
+    [Fact]
     public async Task What_is_cancelled_is_not_delivered_and_what_is_delivered_cannot_be_cancelled()
     {
         // Long enough to be cancelled in time, however busy the machine is.
@@ -108,7 +153,7 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
         using (await node.Get<DelayedDelivery>().HoldAsync(CancellationToken.None))
         {
             waiting = await _client.PublishAsync("half", OutgoingMessage.Text("x") with { Delay = Soon });
-            var round = new DeliveryRound(node.Broker, new DelaySchedule(node.Broker));
+            var round = new DeliveryRound(node.Broker, new DelaySchedule(node.Broker), node.Get<DelayedWork>());
             round.Add(new DuePlace(waiting.Offset!.Value, Due: default, Target: 0));
             await node.SubmitAsync(new ProposalBatch([.. round.Parts.Select(part => part.ToProposal())]));
             Assert.Single(await ReadAsync("half", 1));

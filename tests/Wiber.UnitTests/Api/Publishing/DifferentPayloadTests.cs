@@ -146,15 +146,28 @@ public sealed class DifferentPayloadTests(GuardedNode node) : IClassFixture<Guar
     }
 
     [Fact]
-    public async Task A_token_that_may_not_read_cannot_test_a_guess()
+    public async Task A_token_that_may_not_read_gets_the_conflict_but_not_the_payload()
     {
         var rights = new TokenRights([.. TokenRights.Of(ApiRole.Write).Rules, AccessRule.Parse("deny:read:topic:pins")]);
         using WiberClient client = Connect(await node.AddTokenAsync("blind", ApiRole.Write, rights));
-        await client.PublishAsync("pins", OutgoingMessage.Text("1234") with { Id = "ana" });
-        OutgoingMessage guess = OutgoingMessage.Text("0000") with { Id = "ana" };
+        await client.PublishAsync("pins", OutgoingMessage.Text("secret") with { Id = Second.Id });
 
-        PublishAnswer[] results = [await client.PublishAsync("pins", guess), .. await client.PublishAsync("pins", [guess, guess])];
-        Assert.All(results, result => Assert.True(result is { Duplicate: true, PayloadDiffers: false }));
+        await AssertConflictAsync(() => client.PublishAsync("pins", Second));
+        await AssertConflictAsync(() => client.PublishAsync("pins", [Second, Second]));
+        await AssertConflictAsync(() => client.PublishBatchAsync("pins", 0, [Second]));
+        using HttpResponseMessage response = await client.RelayAsync(new RelayRequest
+        {
+            Method = HttpMethod.Post,
+            PathAndQuery = "/v1/topics/pins/messages",
+            Body = """{"id":"a","payload":"second"}"""u8.ToArray(),
+        });
+
+        string body = await response.Content.ReadAsStringAsync();
+        Assert.Equal(HttpStatusCode.Conflict, response.StatusCode);
+        Assert.DoesNotContain("secret", body, StringComparison.Ordinal);
+        Assert.Equal(
+            ["topic", "partition", "offset", "id", "duplicate", "timestamp", "payloadDiffers"],
+            JsonElement.Parse(body).GetProperty("results")[0].EnumerateObject().Select(each => each.Name));
     }
 
     private static async Task<WiberApiException> AssertConflictAsync(Func<Task> publish)

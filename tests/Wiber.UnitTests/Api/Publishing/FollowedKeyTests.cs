@@ -2,9 +2,14 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
+using Wiber.Node.Background;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Transactions;
+using Wiber.Node.Raft;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Background;
 
 namespace Wiber.UnitTests.Api.Publishing;
 
@@ -136,6 +141,67 @@ public sealed class FollowedKeyTests(SingleNode node) : IClassFixture<SingleNode
 
         Assert.Equal($"{Older}: new, {Newest}: foreign", await ListCurrentAsync());
     }
+
+    [Fact]
+    public async Task A_tombstone_past_the_stable_offset_deletes_the_values_in_other_partitions()
+    {
+        await WriteForeignAsync(Older, Newest);
+        ProducerEpoch producer = await OpenTransactionAsync(Newest, "other");
+
+        await _client.PublishAsync(_topic, Tombstone);
+        await AbortAsync(producer);
+
+        Assert.Equal("", await ListCurrentAsync());
+    }
+
+    [Theory]
+    [InlineData("key")]
+    [InlineData("other")]
+    public async Task A_write_is_rejected_while_a_transaction_hides_an_older_value(string undecidedKey)
+    {
+        await WriteForeignAsync(Older, Newest);
+        ProducerEpoch producer = await OpenTransactionAsync(Older, undecidedKey);
+        await (undecidedKey == "key" ? Task.CompletedTask : WriteForeignAsync(Older, Newest));
+        using var content = new StringContent("""{"key":"key","payloadIsNull":true}""");
+
+        using HttpResponseMessage response = await node.Http.PostAsync(new Uri($"/v1/topics/{_topic}/messages", UriKind.Relative), content);
+        await AbortAsync(producer);
+        await _client.PublishAsync(_topic, Tombstone);
+
+        Assert.Contains("not_ready", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Equal("", await ListCurrentAsync());
+    }
+
+    [Fact]
+    public async Task A_transaction_cannot_leave_a_value_in_another_partition()
+    {
+        await WriteForeignAsync(Newest);
+        TransactionEpoch epoch = await _client.InitTransactionsAsync(_topic, null, default);
+        Task CommitAsync(int partition) =>
+            _client.CommitTransactionAsync(_topic, epoch, WiberClient.EncodeFrame(_topic, partition, [Value], 256), default);
+
+        Assert.Equal("invalid_message", (await Assert.ThrowsAsync<WiberApiException>(() => CommitAsync(Older))).Code);
+        await CommitAsync(Newest);
+
+        Assert.Equal($"{Newest}: new", await ListCurrentAsync());
+    }
+
+    private async Task<ProducerEpoch> OpenTransactionAsync(int partition, string key)
+    {
+        var init = ProposalBatch.Of([new InitTransactions(_topic, ProducerEpoch.None, 600_000)]);
+        await node.SubmitAsync(init);
+        ProducerEpoch producer = init.Results[0].Outcome!.Transaction!.Producer;
+        var batch = new MessageBatchWriter();
+        batch.Begin(_topic, partition, TransactionMark.Add(new RecordNumbers(producer.ProducerId, producer.Epoch, 0), mayOpen: true));
+        Assert.True(batch.TryAdd(new MessageContent { Key = key, Payload = "undecided" }, out _));
+        var write = new ProposalBatch([Proposal.Of(EntryKind.Messages, batch.Body.Span)]);
+        await node.SubmitAsync(write);
+        Assert.True(write.Results[0].Outcome!.IsStored);
+        return producer;
+    }
+
+    private async Task AbortAsync(ProducerEpoch producer) =>
+        await node.SubmitAsync(ProposalBatch.Of([new EndTransaction(_topic, producer, IsCommit: false, RaisesEpoch: true)]));
 
     private async Task DeliverAsync(OutgoingMessage message)
     {
