@@ -68,6 +68,11 @@ public static partial class Instant
             && !DayFirstDate().IsMatch(text)
             && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, zone, out time));
 
+    /// <summary>Whether a text is a local time without a date that has passed today. As a due time, it may be meant for tomorrow.</summary>
+    internal static bool IsPastTimeOfDay(string text) =>
+        DateTime.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.NoCurrentDateDefault, out DateTime typed)
+        && typed.Year == 1 && typed.TimeOfDay < DateTime.Now.TimeOfDay;
+
     /// <summary>Hours and minutes.</summary>
     private static bool TryReadClock(ReadOnlySpan<char> text, out TimeSpan clock)
     {

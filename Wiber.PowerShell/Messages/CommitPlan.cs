@@ -21,6 +21,10 @@ internal static class CommitPlan
     public static bool CommitsAtEnd(PSCmdlet consumer, CommitGuard guard, bool isQueue, bool isEndless)
     {
         List<Stage> stages = [.. EngineInternals.FindStages(consumer.CommandRuntime).Select(each => Classify(each, consumer))];
+
+        // No message reaches the commands after these, such as those of a caller's pipeline.
+        int sink = stages.FindIndex(each => each.Name is "Out-Null" or "Set-Variable" or "New-Variable");
+        stages = sink < 0 ? stages : stages.GetRange(0, sink + 1);
         int collector = stages.FindIndex(each => !each.Streams);
         string? problem = FindLoss(consumer, stages);
         if (problem is null && collector >= 0 && !stages[collector].IsOuter)
@@ -49,7 +53,7 @@ internal static class CommitPlan
             return false;
         }
 
-        string remedy = "Pipe the messages directly into ForEach-Object { ... }, or add -ManualCommit and call Commit() on each one."
+        string remedy = "Do the work for each message inside ForEach-Object { ... }, or add -ManualCommit and call Commit() on each one."
             + (isQueue ? "" : " To commit each message before it is processed, add -AtMostOnce.");
         throw new CommandException(
             new Failure("UnsafePipeline", ErrorCategory.InvalidOperation, remedy, EndsPipeline: true),
@@ -87,6 +91,11 @@ internal static class CommitPlan
         for (int index = 0; index < stages.Count; index++)
         {
             Stage stage = stages[index];
+            if (stage.IgnoresInput)
+            {
+                return $"{stage.Name} has no process block and does not read $input, so it would not get each message";
+            }
+
             if (stage.IsDetached)
             {
                 return $"{stage.Name} can end unnoticed before its work is done";
@@ -118,7 +127,12 @@ internal static class CommitPlan
             // A clean block overwrites $?, the only sign that the end block of a simple function has failed.
             ScriptBlockAst? body = FindBody(command, consumer);
             bool hasClean = body?.EndBlock is not null && PSObject.AsPSObject(body).Properties["CleanBlock"]?.Value is not null;
-            return stage with { Streams = body is { ProcessBlock: not null, EndBlock: null }, IsDetached = hasClean && call is null };
+            return stage with
+            {
+                Streams = body is { ProcessBlock: not null, EndBlock: null },
+                IsDetached = hasClean && call is null,
+                IgnoresInput = body is { Parent: FunctionDefinitionAst, ProcessBlock: null } && body.Find(IsInputVariable, true) is null,
+            };
         }
 
         if (command.Cmdlet is WiberCommand)
@@ -160,6 +174,9 @@ internal static class CommitPlan
         };
     }
 
+    private static bool IsInputVariable(Ast node) =>
+        node is VariableExpressionAst variable && variable.VariablePath.UserPath.Equals("input", StringComparison.OrdinalIgnoreCase);
+
     /// <summary>Of a command without CmdletBinding, only the name or the script block's text is known.</summary>
     private static ScriptBlockAst? FindBody(PipelineStage command, PSCmdlet consumer)
     {
@@ -177,6 +194,9 @@ internal static class CommitPlan
 
         /// <summary>Whether it finishes each message before it takes the next.</summary>
         public bool Streams { get; init; }
+
+        /// <summary>Whether it is a function that gets at most the last message.</summary>
+        public bool IgnoresInput { get; init; }
 
         /// <summary>Whether it stops the commands before it.</summary>
         public bool StopsEarly { get; init; }

@@ -103,7 +103,7 @@ internal static class DeliveryArgument
             && delay <= PlannedDelivery.DelayMax
                 ? delay
                 : throw CommandException.InvalidArgument(
-                    $"\"{value}\" is not a valid delay", "Specify a duration such as 90s, 10m, 12h or 7d, up to 366 days.", value);
+                    $"\"{value}\" is not a valid delay; write a duration such as 90s, 10m, 12h or 7d, up to 366d", "Specify a unit.", value);
     }
 
     /// <exception cref="CommandException">It is no time, or there is a delay too.</exception>
@@ -122,12 +122,12 @@ internal static class DeliveryArgument
         // How long ago something was, as other times may be given, is no time to come.
         object? plain = Argument.Unwrap(value);
         return plain is not TimeSpan
-            && !(plain is string text && Quantity.TryParseTime(text, out _))
+            && !(plain is string text && (Quantity.TryParseTime(text, out _) || Instant.IsPastTimeOfDay(text)))
             && InstantTransformationAttribute.TryRead(plain, DateTimeOffset.UtcNow, out DateTimeOffset time)
                 ? time
                 : throw CommandException.InvalidArgument(
-                $"\"{value}\" is not a valid timestamp for -At",
-                "Specify a timestamp such as 2026-01-31T12:00:00Z, or use -Delay for a relative time.",
+                $"\"{value}\" is not a valid timestamp for -At; write a date and a time such as 2026-01-31T12:00, or use -Delay",
+                "Specify a timestamp, or use -Delay for a relative time.",
                 value);
     }
 }

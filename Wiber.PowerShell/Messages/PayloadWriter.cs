@@ -41,7 +41,7 @@ internal sealed class PayloadWriter(bool asJson, int depthMax = ObjectWriter.Dep
     {
         object plain = (value is PSObject wrapped && wrapped.BaseObject is not PSCustomObject ? wrapped.BaseObject : value)
             ?? throw CommandException.InvalidArgument(
-                "$null cannot be sent as a message", "Use '' for an empty message, or [DBNull]::Value for a null payload.");
+                "$null cannot be sent as a message; write '' for an empty message, or ([DBNull]::Value) for a tombstone", "Specify a payload.");
         OpaqueValues.RequireNoSecret(plain);
         (byte[] Payload, string? ContentType, string? Types) written;
         try

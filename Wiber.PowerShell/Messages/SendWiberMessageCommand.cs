@@ -19,7 +19,7 @@ namespace Wiber.PowerShell.Messages;
 /// Strings, numbers, dates, XML, errors, and values such as a Guid are sent as text, a file as its path, and byte arrays as binary
 /// data. Booleans, hashtables, lists and all other objects are sent as JSON, and -AsJson sends everything as JSON.
 /// An object is sent whole, or rejected: use Select-Object for one that refers to itself or is a live resource, such as a process.
-/// [DBNull]::Value sends a null payload (a tombstone), which Kafka applications treat as a deletion of the key.
+/// ([DBNull]::Value) sends a null payload (a tombstone), which Kafka applications treat as a deletion of the key.
 ///
 /// If an object has a Payload property, its value is the payload, and the properties Key, Id, Sender, Recipient, ContentType, Headers,
 /// ClientTimestamp and Topic are applied to the message. This lets you send the rows of a CSV file, including messages that Export-Csv

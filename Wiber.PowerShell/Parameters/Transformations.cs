@@ -38,7 +38,8 @@ public sealed class DurationTransformationAttribute : ArgumentTransformationAttr
             case string text when Quantity.TryParseTime(text, out long ms):
                 return TryMilliseconds(ms, out duration);
             case string text when text.Contains(':', StringComparison.Ordinal):
-                return TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out duration);
+                // The general parser reads 24:00:00 as 24 days.
+                return TimeSpan.TryParseExact(text, "c", CultureInfo.InvariantCulture, out duration);
             case string text when double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double number):
                 return TryMilliseconds(number * 1000, out duration);
             case byte or short or int or long or double or float or decimal:
@@ -68,7 +69,10 @@ internal sealed class AgeTransformationAttribute : ArgumentTransformationAttribu
     internal static TimeSpan Read(object? value)
     {
         bool isNumber = double.TryParse(Convert.ToString(value, CultureInfo.InvariantCulture), CultureInfo.InvariantCulture, out _);
-        if (DurationTransformationAttribute.TryRead(value, out TimeSpan age) && (!isNumber || age == TimeSpan.Zero))
+
+        // A number that is cast to TimeSpan counts ticks, which are less than a millisecond.
+        if (DurationTransformationAttribute.TryRead(value, out TimeSpan age)
+            && (age == TimeSpan.Zero || (!isNumber && age.TotalMilliseconds >= 1)))
         {
             return age;
         }

@@ -76,7 +76,7 @@ internal sealed class SendOptions
         CustomParser = result =>
         {
             string text = result.Tokens[0].Value;
-            if (Instant.TryParseTyped(text, DateTimeStyles.AssumeLocal, out DateTimeOffset time))
+            if (Instant.TryParseTyped(text, DateTimeStyles.AssumeLocal, out DateTimeOffset time) && !Instant.IsPastTimeOfDay(text))
             {
                 return time;
             }

@@ -67,6 +67,10 @@ BeforeDiscovery {
         { Receive-WiberMessage @from | Tee-Object -Variable orders | Out-Null; $orders | Save-Order }
         { $orders = Receive-WiberMessage @from | Compare-Object -ReferenceObject 1 -PassThru; $orders | Save-Order }
         { Receive-WiberMessage @from | Set-Variable orders | Out-Default; $orders | Save-Order }
+        { & { Receive-WiberMessage @from | Tee-Object -Variable orders | Out-Null; $orders } | Save-Order }
+        { & { Receive-WiberMessage @from | Set-Variable orders; $orders } | Save-Order }
+        { function Save-Last { param([Parameter(ValueFromPipeline)] $Order) Save-Order $Order }; Receive-WiberMessage @from | Save-Last }
+        { function Save-None($Order) { Save-Order $Order }; Receive-WiberMessage @from | Save-None }
         { Receive-WiberMessage @from -OutBuffer 10 | Save-Order }
         { Get-Order -OutBuffer 10 | Save-Order }
         { Get-Order | Sort-Object Offset | Save-Order }

@@ -252,7 +252,16 @@ Describe 'An ambiguous value' {
     }
 
     It 'is rejected as a delay' {
-        { 1 | Start-WiberJob values -Delay 1M -ErrorAction Stop } | Should -Throw '*not a valid delay*'
+        { 1 | Start-WiberJob values -Delay 1M -ErrorAction Stop } | Should -Throw '*not a valid delay*10m*'
+        { 1 | Start-WiberJob values -Delay 24:00:00 -ErrorAction Stop } | Should -Throw '*not a valid delay*12h*'
+    }
+
+    It 'is rejected as a time of day that has passed' {
+        { Send-WiberMessage values x -At 0:00 -ErrorAction Stop } | Should -Throw '*write a date and a time*'
+    }
+
+    It 'is rejected as a retention in ticks' {
+        { New-WiberTopic kept -Retention ([timespan] 30) } | Should -Throw '*with a unit*'
     }
 
     It 'causes one warning in <Command>' -ForEach @(

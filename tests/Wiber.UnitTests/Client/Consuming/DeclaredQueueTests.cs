@@ -166,7 +166,7 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
         await _admin.CreateTopicAsync(new NewTopic { Topic = name, RetentionMs = 3_600_000, DeleteFinished = deletesFinished });
         await _admin.PublishAsync(name, "old");
 
-        await _admin.CreateQueueAsync(name);
+        await _admin.CreateQueueAsync(name, runExisting: false);
 
         Assert.Equal(deletesFinished, node.Broker.ListUnclaimed().Contains(name));
     }
