@@ -44,6 +44,9 @@ internal sealed class SettingsReader(IConfiguration section)
         _ => null,
     });
 
+    public ReadConsistency? ReadLevel(string key) => Read<ReadConsistency>(
+        key, "Linearizable or Local", text => Enum.TryParse(text, ignoreCase: true, out ReadConsistency value) && Enum.IsDefined(value) ? value : null);
+
     /// <summary>Rejects a value that was not read. Subsections belong to the application.</summary>
     public void RejectUnknownKeys()
     {

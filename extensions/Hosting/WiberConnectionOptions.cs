@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Configuration;
+using Wiber.Client.Api;
 
 namespace Wiber.Client.Hosting;
 
@@ -43,6 +44,9 @@ public sealed class WiberConnectionOptions
     /// <summary>Gets or sets <see cref="WiberClientOptions.WaitsForCluster"/>. The default is true.</summary>
     public bool WaitsForCluster { get; set; } = true;
 
+    /// <inheritdoc cref="WiberClientOptions.MetadataConsistency"/>
+    public ReadConsistency MetadataConsistency { get; set; } = Defaults.MetadataConsistency;
+
     internal void Bind(IConfiguration section)
     {
         var settings = new SettingsReader(section);
@@ -57,6 +61,7 @@ public sealed class WiberConnectionOptions
         ReceiveInterval = settings.ReadTime(nameof(ReceiveInterval)) ?? ReceiveInterval;
         CorrectTimestamps = settings.ReadBoolean(nameof(CorrectTimestamps)) ?? CorrectTimestamps;
         WaitsForCluster = settings.ReadBoolean(nameof(WaitsForCluster)) ?? WaitsForCluster;
+        MetadataConsistency = settings.ReadLevel(nameof(MetadataConsistency)) ?? MetadataConsistency;
         settings.RejectUnknownKeys();
     }
 
@@ -73,6 +78,7 @@ public sealed class WiberConnectionOptions
             ReceiveInterval = ReceiveInterval,
             CorrectTimestamps = CorrectTimestamps,
             WaitsForCluster = WaitsForCluster,
+            MetadataConsistency = MetadataConsistency,
         };
 
         return CallTimeout is { } deadline ? options with { CallTimeout = deadline } : options;

@@ -205,3 +205,21 @@ Describe 'Text' {
         { $prose.Payload.a } | Should -Throw '*cannot be read as JSON*'
     }
 }
+
+Describe 'Data of .NET' {
+    It 'is written twice if it is held twice' {
+        $inner = @{ b = 1 }
+        @{ a = $inner, $inner } | Get-Copy | Should -BeExactly '{"a":[{"b":1},{"b":1}]}'
+    }
+
+    It 'is rejected without being read to its end if it exceeds a message' {
+        { @{ a = [Linq.Enumerable]::Range(0, [int]::MaxValue) } | Get-Copy } | Should -Throw '*exceeds the maximum message size*'
+    }
+
+    It 'keeps its numbers and times' {
+        $values = [decimal]::Parse('1.10', [cultureinfo]::InvariantCulture), [double]::NaN, [ulong]::MaxValue, [bigint]::Pow(10, 30),
+            [DateOnly]::new(2026, 1, 31), [TimeOnly]::new(12, 30), [timespan]::FromMinutes(90), [DBNull]::Value, [byte[]] (1, 2)
+        @{ a = $values } | Get-Copy | Should -BeExactly (
+            '{"a":[1.10,"NaN",18446744073709551615,1000000000000000000000000000000,"2026-01-31","12:30:00.0000000","01:30:00",null,"AQI="]}')
+    }
+}

@@ -1,5 +1,6 @@
 using System.Net;
 using Wiber.Client.Api;
+using Wiber.Client.Reading;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background;
@@ -22,7 +23,7 @@ internal static class PageAccess
 
     /// <summary>What a page may read of an answer besides its type and length.</summary>
     private static readonly string ReadHeaders = string.Join(
-        ", ", "Allow", "Retry-After", "WWW-Authenticate", WiberHeaders.NextOffset, WiberHeaders.EndOffset);
+        ", ", "Allow", "Retry-After", "WWW-Authenticate", WiberHeaders.NextOffset, WiberHeaders.EndOffset, ReadBarrier.Header);
 
     public static Task HandleAsync(HttpContext context, RequestDelegate next)
     {

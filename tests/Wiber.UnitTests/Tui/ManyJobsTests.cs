@@ -66,7 +66,7 @@ public sealed class ManyJobsTests(SingleNode node) : IClassFixture<SingleNode>, 
         await RunAsync($"queue start {_queue} job --id ana");
         Assert.Equal("", (await RunAsync($"queue start {_queue} job --id ana")).Error);
         await _client.DeleteGroupAsync(_queue);
-        await _client.CreateQueueAsync(_queue);
+        await _client.CreateQueueAsync(_queue, runExisting: false);
 
         Assert.Contains("will not run", (await RunAsync($"queue start {_queue} job --id ana")).Error, StringComparison.Ordinal);
     }

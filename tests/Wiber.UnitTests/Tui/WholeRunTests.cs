@@ -102,7 +102,7 @@ public sealed class WholeRunTests(SingleNode node) : IClassFixture<SingleNode>, 
         Assert.DoesNotContain(
             "will not run", (await RunAsync("queue start NAME-rows a --id old")).Error, StringComparison.Ordinal);
         await _client.DeleteGroupAsync($"{_name}-rows");
-        await _client.CreateQueueAsync($"{_name}-rows");
+        await _client.CreateQueueAsync($"{_name}-rows", runExisting: false);
 
         ConsoleRun repeated = await RunAsync("queue start NAME-rows a --id old");
 

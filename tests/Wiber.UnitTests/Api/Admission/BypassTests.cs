@@ -29,7 +29,13 @@ public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
 
     [Fact]
     public void Only_these_classes_act_without_a_token() => Assert.Equal(
-        ["DeadCauseScan", "DelayedMessages", "GroupCoordinator", "MemberChanges", "PeerTokensEndpoint", "ProducerIds", "RestoreLogin"],
+        [
+            "DeadCauseScan", "DelayedMessages", "GroupCoordinator", "MemberChanges", "PeerTokensEndpoint", "ProducerIds",
+
+            // It deletes the older values of a key that an admitted publish has replaced, as compaction would.
+            "Publisher",
+            "RestoreLogin",
+        ],
         FindCallersInApi(method => method.DeclaringType.Name == nameof(Caller) && method.Name == $"get_{nameof(Caller.Cluster)}"));
 
     [Fact]

@@ -170,7 +170,7 @@ public sealed class DelayedJobTests(SingleNode node) : IClassFixture<SingleNode>
         }
 
         await _client.DeleteGroupAsync(_queue);
-        await _client.CreateQueueAsync(_queue);
+        await _client.CreateQueueAsync(_queue, runExisting: false);
 
         Assert.Equal(left, (await _client.GetJobsAsync(_queue)).Jobs.Count);
     }

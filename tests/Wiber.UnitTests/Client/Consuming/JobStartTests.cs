@@ -119,7 +119,7 @@ public sealed class JobStartTests(SingleNode node) : IClassFixture<SingleNode>, 
         await _client.CreateQueueAsync(_queue);
         await _client.StartJobAsync(_queue, job);
         await _client.DeleteGroupAsync(_queue);
-        await _client.CreateQueueAsync(_queue);
+        await _client.CreateQueueAsync(_queue, runExisting: false);
 
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(() => _client.StartJobAsync(_queue, job));
 

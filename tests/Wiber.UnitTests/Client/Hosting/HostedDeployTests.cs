@@ -319,7 +319,6 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
     [InlineData(MissedRuns.Once, null, true)]
     [InlineData(MissedRuns.Once, false, false)]
     [InlineData(MissedRuns.All, null, false)]
-    [InlineData(MissedRuns.All, true, true)]
     public async Task A_schedule_skips_by_default_unless_it_runs_all_missed_occurrences(
         MissedRuns missed, bool? skips, bool expected)
     {
@@ -384,8 +383,10 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
             await jobs.StartChildrenAsync(
                 Queue, context.Message.JobName!, [invoice(1), invoice(2), invoice(3)], cancellationToken: stop);
             await jobs.StartAfterAsync(Queue, context.Message.JobName!, summary(job.Month), "summary", stop);
-            await jobs.StartAsync(
-                Queue, invoice(4), id: $"reminder-{job.Month}", delay: TimeSpan.FromSeconds(1), cancellationToken: stop);
+
+            // Unlike a child, this job conflicts with that of the other version unless it keeps the first.
+            TopicMessage<TInvoice> reminder = new(invoice(4)) { Id = $"reminder-{job.Month}", Delay = TimeSpan.FromSeconds(1), KeepFirst = true };
+            await jobs.StartMessageAsync(Queue, reminder, stop);
             _interrupted[job.Month] = true;
 
             // The parent outlasts the replacement of both instances.

@@ -78,6 +78,7 @@ public sealed class OptionsBindingTests
                 bool flag => !flag,
                 null when property.PropertyType == typeof(bool?) => true,
                 int => 7,
+                ReadConsistency => ReadConsistency.Local,
                 FetchStart => FetchStart.Latest,
                 _ => property.PropertyType == typeof(string) ? "text" : TimeSpan.FromMilliseconds(1500),
             };
