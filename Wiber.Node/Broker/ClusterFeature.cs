@@ -105,6 +105,9 @@ internal readonly record struct ClusterFeature(int Since, string Name = "")
     /// <summary>The error of a job that missed its deadline states whether a worker was connected.</summary>
     public static ClusterFeature DeadlineReasons => new(ClusterVersion.DeadlineReasons);
 
+    /// <summary>An ended job whose message was deleted does not delay the retention of the jobs that ended after it.</summary>
+    public static ClusterFeature DeletedJobRetention => new(ClusterVersion.DeadlineReasons);
+
     /// <summary>An older leader would pause a schedule whose expression it cannot read.</summary>
     public static ClusterFeature Intervals => new(ClusterVersion.JobConditions, "schedules with an interval");
 

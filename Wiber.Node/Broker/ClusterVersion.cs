@@ -35,7 +35,7 @@ internal static class ClusterVersion
     /// <summary>The version that introduced one rule for when a job may run, among other features.</summary>
     public const int JobConditions = 9;
 
-    /// <summary>The version that introduced the reason for a missed deadline.</summary>
+    /// <summary>The version that introduced the reason for a missed deadline, among other features.</summary>
     public const int DeadlineReasons = 10;
 
     /// <summary>The newest that this build knows.</summary>

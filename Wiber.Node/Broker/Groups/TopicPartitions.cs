@@ -33,6 +33,8 @@ internal sealed class TopicPartitions(TopicTable topics, IPartitionContext? stat
 
     public long FindFront(TopicPartition partition) => topics.Find(partition.Topic)?.FindPartition(partition.Partition)?.Front ?? 0;
 
+    public bool ExpiresByAge(int topic) => topics.Find(topic)?.Config.RetentionMs > 0;
+
     public JobId? FindLatest(string topic, string key) =>
         topics.Find(topic)?.Partitions[0] is { HasKeyIndex: true } partition
             && state!.Keys.FindLatest(partition, Encoding.UTF8.GetBytes(key)) is { } offset

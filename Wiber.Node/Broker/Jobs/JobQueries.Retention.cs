@@ -20,7 +20,7 @@ internal sealed partial class JobQueries
 
     /// <summary>Whether a command would change a row.</summary>
     public bool HasUpkeep(MaintainQueue command) =>
-        Read(() => Table.Find(command.Group) is { Queue: not null } group && new QueueUpkeep(Topics, Table.Bounds, group).List(command).Any());
+        Read(() => Table.Find(command.Group) is { Queue: not null } group && new QueueUpkeep(Topics, Table, group).List(command).Any());
 
     /// <summary>The queues that have jobs in rows or in memory, by name, each with the topics of its rows.</summary>
     public (string Queue, int[] Topics)[] ListWithRows() => Read(() => Table.Queues

@@ -153,6 +153,9 @@ internal interface ITopicPartitions
     /// <summary>The offset before which retention has left only the messages that jobs need.</summary>
     public long FindFront(TopicPartition partition) => FindBounds(partition)?.FirstOffset ?? 0;
 
+    /// <summary>Whether the retention of a topic limits the age of its messages.</summary>
+    public bool ExpiresByAge(int topic) => false;
+
     /// <summary>The latest message of a key in the first partition of a compacted topic, or null. For the applying thread.</summary>
     public JobId? FindLatest(string topic, string key) => null;
 

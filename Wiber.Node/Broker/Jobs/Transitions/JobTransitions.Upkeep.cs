@@ -10,7 +10,7 @@ internal sealed partial class JobTransitions
 
     public void Maintain(MaintainQueue command)
     {
-        var upkeep = new QueueUpkeep(Step.Topics, Bounds, Edit.Group);
+        var upkeep = new QueueUpkeep(Step.Topics, Step.Table, Edit.Group);
         foreach ((Chore chore, JobId id) in upkeep.List(command).Take(Bounds.RowsPerEntry))
         {
             JobSpan job = Queue.FindSpan(id)!.Value;

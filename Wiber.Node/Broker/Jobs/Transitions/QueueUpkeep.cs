@@ -9,7 +9,7 @@ namespace Wiber.Node.Broker.Jobs.Transitions;
 /// Finds the work of <see cref="MaintainQueue"/>. The state machine does each chore before it asks for the next, and the leader
 /// asks before proposing, so that an idle queue writes nothing to the log.
 /// </summary>
-internal sealed class QueueUpkeep(ITopicPartitions topics, JobBounds bounds, ConsumerGroup group)
+internal sealed class QueueUpkeep(ITopicPartitions topics, GroupTable table, ConsumerGroup group)
 {
     private bool IsDeclared => group.Queue!.Policy is not null;
 
@@ -53,12 +53,20 @@ internal sealed class QueueUpkeep(ITopicPartitions topics, JobBounds bounds, Con
         }
     }
 
-    /// <summary>In another topic of a declared queue the front does not pass a row, so the row must not wait for it.</summary>
+    /// <summary>
+    /// A row must not wait for a front that does not pass it. The front does not move in another topic of a declared queue, and it
+    /// stops before a deleted message until the next message expires.
+    /// </summary>
     private IEnumerable<(Chore, JobId)> ListAged(JobRows rows, long expiredUs)
     {
         bool isForeign = group.Queue!.Policy is { } policy && policy.Topic != topics.FindName(rows.Topic);
+
+        // Without an age limit, only the front shows whether a job has expired.
+        bool freesDeleted = IsDeclared && topics.ExpiresByAge(rows.Topic) && table.Supports(ClusterFeature.DeletedJobRetention);
         return rows.List(JobList.ByEnd, through: expiredUs)
-            .TakeWhile(ended => isForeign || ended.Id.Offset < topics.FindFront(ended.Id.Partition))
+            .TakeWhile(ended => isForeign
+                || ended.Id.Offset < topics.FindFront(ended.Id.Partition)
+                || (freesDeleted && topics.CountRetained(ended.Id.Partition, ended.Id.Offset, ended.Id.Offset + 1) == 0))
             .Select(ended => (Chore.FreeMessage, ended.Id));
     }
 
@@ -66,9 +74,9 @@ internal sealed class QueueUpkeep(ITopicPartitions topics, JobBounds bounds, Con
     /// Forgetting an outcome makes all earlier done jobs unknown, so a declared queue waits until retention has passed them.
     /// </summary>
     private IEnumerable<(Chore, JobId)> ListExcess(JobRows rows) =>
-        from partition in rows.Count(JobList.Outcomes) > bounds.OutcomesKept ? rows.ListPartitions(JobList.Outcomes) : []
+        from partition in rows.Count(JobList.Outcomes) > table.Bounds.OutcomesKept ? rows.ListPartitions(JobList.Outcomes) : []
         from row in rows.List(new JobId(partition, 0), JobList.Outcomes).TakeWhile(row =>
-            rows.Count(JobList.Outcomes) > bounds.OutcomesKept
+            rows.Count(JobList.Outcomes) > table.Bounds.OutcomesKept
             && row.End <= FindScanOffset(partition)
             && (row.End <= topics.FindFront(partition) || (!IsDeclared && topics.CountRetained(partition, row.Id.Offset, row.End) == 0)))
         select (Chore.Forget, row.Id);
