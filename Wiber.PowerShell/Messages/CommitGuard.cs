@@ -35,6 +35,7 @@ internal sealed class CommitGuard : IDisposable
         _skipsAtStart = SkipCount;
         _downstream = [.. EngineInternals.FindDownstream(consumer.CommandRuntime)];
         _prompting = [.. _downstream];
+        PayloadAccess = new(_downstream.SelectMany(each => BlocksOf(each).Append(ScriptOf(each.MyInvocation.MyCommand)?.Ast)).OfType<Ast>());
 
         // An earlier No to the calling function was about something else.
         if (consumer.GetVariableValue("PSCmdlet") is PSCmdlet caller && !EngineInternals.WasDeclined(caller))
@@ -45,6 +46,8 @@ internal sealed class CommitGuard : IDisposable
 
     /// <summary>A command that may have prompted since the last commit. PowerShell does not report the response.</summary>
     public string? Prompter { get; private set; }
+
+    public PayloadAccess PayloadAccess { get; }
 
     private int SkipCount => _ignoresWhatIf ? WiberCommand.DeclineCount : WiberCommand.SkipCount;
 

@@ -196,6 +196,18 @@ Describe 'An object as JSON' {
 }
 
 Describe 'Text' {
+    It 'is not committed by a script that reads it as an object' {
+        '{"a":1}' | Send-WiberMessage unread
+        { Receive-WiberMessage unread -Group g | ForEach-Object { $_.Payload.a } } | Should -Throw '*Payload.a*-AsJson*'
+        Receive-WiberMessage unread -Group g -AsJson | ForEach-Object { $_.Payload.a } | Should -Be 1
+
+        $null = New-WiberQueue unread-jobs -Attempts 1
+        $handler = Register-WiberHandler unread-jobs { $_.Payload.a }
+        $job = '{"a":1}' | Start-WiberJob unread-jobs | Wait-WiberJob -Timeout 60 -ErrorAction SilentlyContinue
+        $handler | Unregister-WiberHandler
+        $job.LastError | Should -BeLike '*Payload.a*-AsJson*'
+    }
+
     It 'is a string, unless -AsJson declares it as JSON' {
         '{"a":1}', 'prose' | Send-WiberMessage undeclared
         (Get-WiberMessage undeclared).Payload | Should -BeOfType string
