@@ -37,7 +37,7 @@ public sealed class JobStartTests
             {
                 await AssertKnownAsync();
                 await ChangeAsync(() => admin.DeleteGroupAsync(Queue), isDeclared: false, killsLeader: !killsWhileDeclared);
-                await ChangeAsync(() => admin.CreateQueueAsync(Queue), isDeclared: true, killsWhileDeclared);
+                await ChangeAsync(() => admin.CreateQueueAsync(Queue, runExisting: false), isDeclared: true, killsWhileDeclared);
             }
         }
         finally

@@ -158,7 +158,7 @@ Describe 'A script file' -Tag InProcess {
             Should -Be '19.99', '1000000 2', '19.99 2', '1.234', '3'
         @{ Count = 2.5 }, @{ Ids = 1, 2.5 }, @{ Real = 9007199254740993 } | Get-Outcome | Should -BeLike "failed: * would be rounded*"
         @{ Day = 46085 }, @{ Count = '3000000000' } | Get-Outcome | Should -Match '^failed: .*(Day|Count)'
-        { Register-Script typed.ps1 '' @{ Culture = 'german'; ErrorAction = 'Stop' } } | Should -Throw '*-Culture german is not*'
+        { Register-Script typed.ps1 '' @{ Culture = 'german'; Member = 'second'; ErrorAction = 'Stop' } } | Should -Throw '*-Culture german is not*'
     }
 
     It 'reads a first argument for the parameter set that PowerShell chooses, among <Types> under <Worker>' -ForEach @(
@@ -240,6 +240,6 @@ param([Parameter(Position = 0, ParameterSetName = 'Ids')] [int[]] $Ids,
             Should -Match "^failed: job.ps1 has no parameter for '.*' \(did you mean (Amount|Total)\?\)"
         [pscustomobject] @{ Text = 'a'; Country = 'AT'; Debug = 'x' }, [pscustomobject] @{ Text = 'b'; Amount = 1; 'Amount (USD)' = 2 } |
             Get-Outcome | Should -Be a, b
-        [pscustomobject] @{ 'Orders of March' = 'Amount' } | Get-Outcome | Should -BeLike "failed: no property*; the payload has 'Orders of March'*"
+        [pscustomobject] @{ 'Orders of March' = 'Amount'; H1 = '' } | Get-Outcome | Should -BeLike "failed: no property*; the payload has 'Orders of March'*"
     }
 }

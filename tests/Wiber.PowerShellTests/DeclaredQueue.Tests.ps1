@@ -37,7 +37,8 @@ Describe 'A declared queue' {
 
     It 'runs existing messages only on request' {
         'skipped', 'adopted' | ForEach-Object { Send-WiberMessage $_ old }
-        $null = New-WiberQueue skipped 3>$null
+        { New-WiberQueue skipped -ErrorAction Stop } | Should -Throw '*already has messages*-RunExisting:$false*'
+        $null = New-WiberQueue skipped -RunExisting:$false 3>$null
         $null = New-WiberQueue adopted -RunExisting
         (Get-WiberQueue adopted, skipped).Waiting | Should -Be 1, 0
         "$(New-WiberQueue skipped -RunExisting 3>&1)" | Should -Match 'keeps its position'
@@ -98,7 +99,7 @@ Describe 'A declared queue' {
     It 'fails for a known ID that belongs to a deleted queue' {
         $null = Start-WiberJob $queue a -Id old
         Remove-WiberConsumerGroup $queue -Confirm:$false
-        $null = New-WiberQueue $queue
+        $null = New-WiberQueue $queue -RunExisting:$false 3>$null
         { Start-WiberJob $queue a -Id old -ErrorAction Stop } | Should -Throw '*which the queue will not run*'
     }
 

@@ -194,7 +194,7 @@ Describe 'Binding' {
             '1 | Send-WiberMessage jobs -Config { "" } -WarningAction Ignore'
             'Invoke-WiberRequest jobs x -Config $null'
         ) {
-            $(try { Invoke-Expression "$_ -ErrorAction Stop" } catch { "$_" }) | Should -Match 'null or empty|does not name a node'
+            $(try { Invoke-Expression "$_ -ErrorAction Stop" } catch { "$_" }) | Should -Match 'null or empty|does not name a node|returned no value'
         }
     }
 

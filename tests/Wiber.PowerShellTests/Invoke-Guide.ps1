@@ -140,7 +140,7 @@ $rules = [ordered]@{
     '^queues: \$jobs \| (Stop|Restart)'                       = { $jobs = Add-DeadJob clips cut; Invoke-Step }
     '^queues: \$jobs \| Wait'                                 = { $jobs = Get-WiberJob render -State Done; Invoke-Step }
     '^queues: wiber jobs wait '                               = { Invoke-Beside 'wiber queue run render -- ./render' $code }
-    '^queues: wiber queue delete '                            = { Invoke-Step; New-WiberQueue render }
+    '^queues: wiber queue delete '                            = { Invoke-Step; New-WiberQueue render -RunExisting:$false }
     '^scaling: Connect-WiberCluster '                         = { Invoke-Step ($code -replace ', broker2.*') }
     '^scaling: Get-WiberConsumerGroup '                       = { Invoke-Step; Start-Cluster }
     '^scaling: move='                                         = { $env:move = Invoke-Step "$code; printf %s `"`$move`"" }
