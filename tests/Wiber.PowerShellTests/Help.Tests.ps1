@@ -62,6 +62,11 @@ BeforeAll {
             $null = New-WiberQueue listed
         }
 
+        if ($Code -match '^New-WiberQueue reports' -and -not (Get-WiberQueue reports -ErrorAction Ignore)) {
+            # Another example has sent a request to a topic of this name.
+            Remove-WiberTopic reports -Confirm:$false -ErrorAction Ignore
+        }
+
         if ($Code -match '(shop|local)/') {
             Remove-Item shop, local -Recurse -Force -ErrorAction Ignore
             if ($Name -ne 'New-WiberCluster') {

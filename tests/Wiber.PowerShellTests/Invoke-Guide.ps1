@@ -42,7 +42,7 @@ $pages = @{
         Setup = {
             Set-Content customers.csv Customer, ana, ben
             Set-Content Export-Report.ps1 '"exported the report for $args"'
-            New-WiberQueue render; Add-DeadJob render render intro
+            New-WiberQueue render; Add-DeadJob render render intro intro.mp4
         }
     }
     recovery        = @{ Blocks = 'RecoveryGuideTests'; Fill = @{ FILE = './'; ID = 'n1'; PATH = '.wiber/n1' } }
@@ -198,8 +198,8 @@ function Enable-Token([string] $Create = 'wiber token create me --role admin --i
     Start-Cluster
 }
 
-function Add-DeadJob([string] $Topic, [string] $Queue, [string] $Id = (New-Guid)) {
-    Send-WiberMessage $Topic tea -Key ana -Id $Id
+function Add-DeadJob([string] $Topic, [string] $Queue, [string] $Id = (New-Guid), [string] $Payload = 'tea') {
+    Send-WiberMessage $Topic $Payload -Key ana -Id $Id
     $null = Invoke-Step "wiber run $Topic --queue $Queue --attempts 1 --max 1 -- false" -Language sh
     Get-WiberJob $Queue -State Dead
 }

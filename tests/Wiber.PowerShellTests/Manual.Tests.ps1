@@ -173,7 +173,7 @@ Describe 'The recipe for a schema change' {
         Get-Ledger | Should -Be '1999 EUR'
 
         # The producer is rolled back. It resends its last payment, and continues.
-        2, 3 | ForEach-Object { Send-WiberMessage payments @{ Number = $_; Euros = 0.29 } -Id "payment-$_" }
+        2, 3 | ForEach-Object { Send-WiberMessage payments @{ Number = $_; Euros = 0.29 } -Id "payment-$_" -KeepFirst }
         $null = Invoke-Expression $consumer
         $null = Wait-WiberConsumerGroup booking -Timeout 60
         Get-Ledger | Should -Be '1999 EUR', '500 CHF', '29 EUR'
