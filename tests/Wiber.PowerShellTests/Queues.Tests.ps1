@@ -281,7 +281,7 @@ Describe 'A job' {
     }
 
     It 'comes from a schedule that shows its next runs' {
-        $schedule = New-WiberSchedule quartz '0 0 9 ? 2 TUE#5' quartz -TimeZone Asia/Tokyo -SkipIfUnfinished 6>&1
+        $schedule = New-WiberSchedule quartz '0 9 * 2 TUE#5' quartz -TimeZone Asia/Tokyo -SkipIfUnfinished 6>&1
         $schedule | Out-String -Width 80 | Should -Match '([\d-]+ 09:00:00\+09:00\s+){3}'
         ($schedule | New-WiberSchedule).SkipIfUnfinished | Should -BeTrue
     }
