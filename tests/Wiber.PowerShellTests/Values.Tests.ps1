@@ -348,7 +348,7 @@ Describe 'A deploy script' {
 
     It 'finds its schedule unchanged if an older module has created it, and changes one value with -Force' {
         $null = New-WiberQueue planned
-        $null = New-WiberSchedule plan '0 2 * * *' planned @{ Days = 1 }
+        $null = New-WiberSchedule plan '0 2 * * *' planned '{"Days":1}' -ContentType application/json -TimeZone UTC -SkipIfUnfinished:$false
         $null = New-WiberSchedule plan '0 2 * * *' -Queue planned -Payload @{ Days = 1 } -TimeZone UTC -SkipIfUnfinished:$false -ErrorAction Stop
         $changed = Get-WiberSchedule plan | New-WiberSchedule -Cron '0 3 * * *' -Force
         "$($changed.Cron) $($changed.Message)" | Should -Match '^0 3 .*Hashtable'
