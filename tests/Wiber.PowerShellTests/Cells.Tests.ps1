@@ -240,6 +240,6 @@ param([Parameter(Position = 0, ParameterSetName = 'Ids')] [int[]] $Ids,
             Should -Match "^failed: job.ps1 has no parameter for '.*' \(did you mean (Amount|Total)\?\)"
         [pscustomobject] @{ Text = 'a'; Country = 'AT'; Debug = 'x' }, [pscustomobject] @{ Text = 'b'; Amount = 1; 'Amount (USD)' = 2 } |
             Get-Outcome | Should -Be a, b
-        [pscustomobject] @{ 'Orders of March' = 'Amount'; H1 = '' } | Get-Outcome | Should -BeLike "failed: no property*; the payload has 'Orders of March'*"
+        [pscustomobject] @{ 'Orders of March' = 'Amount'; H1 = '' } | Get-Outcome | Should -BeLike "failed: no property*; the payload has 'H1', 'Orders of March'*"
     }
 }
