@@ -8,7 +8,7 @@ namespace Wiber.ClusterTests;
 
 /// <summary>
 /// What clients see is as if there were one log and one operation at a time. Method: concurrent clients are recorded while real
-/// processes are killed and suspended, and both checkers of tests/Wiber.Testing judge every topic. That they find what is wrong
+/// processes are killed and suspended, and both checkers of tests/helpers/Wiber.Testing judge every topic. That they find what is wrong
 /// is tested too. The long version is tests/Wiber.Trials; docs/internals/testing.md has the reasoning.
 /// </summary>
 [Collection(Alone.Name)]

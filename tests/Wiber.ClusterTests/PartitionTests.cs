@@ -12,7 +12,7 @@ namespace Wiber.ClusterTests;
 /// <summary>
 /// Goal: a network that is cut in both directions, in one, or again and again costs nothing that was acknowledged, and never gives
 /// two answers. Method: nodes in network namespaces of their own, where what is sent is lost without a word; clients reach all of
-/// them, and both checkers of tests/Wiber.Testing judge what they saw. The long version is `partitions` of tests/Wiber.Trials.
+/// them, and both checkers of tests/helpers/Wiber.Testing judge what they saw. The long version is `partitions` of tests/Wiber.Trials.
 /// </summary>
 [Collection(Alone.Name)]
 public sealed class PartitionTests

@@ -105,7 +105,7 @@ static int Usage()
           endurance [--minutes N] [--seed N] [--upgrade-from FOLDER] [--out FOLDER] [--lose-job]
                     [--rate MBIT] [--delay MS] [--loss PERCENT]
                                  three hosts with TLS and tokens under every load and event for N (120) minutes: nothing is lost,
-                                 no client pauses for 5 s, nothing grows (tests/endurance; root and iproute2). The links
+                                 no client pauses for 5 s, nothing grows (needs root and iproute2). The links
                                  between nodes have MBIT (100; 0 is unlimited) Mbit/s and a round trip of MS (10)
           endurance --check FOLDER
                                  checks and plots the records of an earlier run

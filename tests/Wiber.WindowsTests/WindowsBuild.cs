@@ -6,7 +6,7 @@ using Wiber.Client.Processes;
 namespace Wiber.WindowsTests;
 
 /// <summary>
-/// The packages that deploy/packages.proj has built for Windows, in the Wine prefix of tests/wine/session. The SDK for Windows installs
+/// The packages that deploy/packages.proj has built for Windows, in the Wine prefix of tests/helpers/wine/session. The SDK for Windows installs
 /// the tool.
 /// </summary>
 public sealed class WindowsBuild : IAsyncLifetime
@@ -33,7 +33,7 @@ public sealed class WindowsBuild : IAsyncLifetime
 
     /// <summary>Why nothing can run here; null if it can.</summary>
     public static string? FindObstacle() =>
-        Environment.GetEnvironmentVariable("WIBER_WINE") is null ? "not running inside tests/wine/session" : null;
+        Environment.GetEnvironmentVariable("WIBER_WINE") is null ? "not running inside tests/helpers/wine/session" : null;
 
     public static string ToWindows(string path) => $"Z:{path.Replace('/', '\\')}";
 
@@ -90,7 +90,7 @@ public sealed class WindowsBuild : IAsyncLifetime
     private ProcessStartInfo CreateStart(string program, string[] arguments, string folder, string errors)
     {
         var start = new ProcessStartInfo(
-            "/bin/sh", ["-c", "exec \"$@\" 2> \"$0\"", errors, Path.Combine(Root, "tests", "wine", program), .. arguments])
+            "/bin/sh", ["-c", "exec \"$@\" 2> \"$0\"", errors, Path.Combine(Root, "tests", "helpers", "wine", program), .. arguments])
         {
             WorkingDirectory = folder,
             RedirectStandardInput = true,

@@ -2,7 +2,7 @@ using Wiber.Client.Processes;
 
 namespace Wiber.UnitTests.Tui;
 
-/// <summary>The two words that start tests/Wiber.TestProgram. Its steps follow them.</summary>
+/// <summary>The two words that start tests/helpers/Wiber.TestProgram. Its steps follow them.</summary>
 internal static class StepProgram
 {
     public static readonly string Dotnet = DotnetRoot.FindProgram();

@@ -22,7 +22,7 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
 {
     private readonly ConcurrentDictionary<string, bool> _interrupted = new();
 
-    /// <summary>The jobs have one attempt, so any failure is a dead job. tests/Wiber.SampleDeploy deploys real processes.</summary>
+    /// <summary>The jobs have one attempt, so any failure is a dead job. tests/helpers/Wiber.SampleDeploy deploys real processes.</summary>
     [Fact]
     public async Task No_job_dies_in_a_rolling_deploy_and_its_rollback()
     {
