@@ -99,8 +99,7 @@ internal static class RecoveryRule
             return new Rebase(start);
         }
 
-        // If the gap's last entry was never committed, neither was any intact entry after it.
-        if (survey.FindWitness() is { } witness && (witness.End.Index < gap.Through || Differs(witness.Base, gap.End)))
+        if (WasSuperseded(gap, facts))
         {
             return gap.Through > fault.Committed
                 ? new Cut(gap, LimitVotes(survey.Self.Possible, survey))
@@ -122,6 +121,18 @@ internal static class RecoveryRule
         return loss is not null && loss == facts.AcceptedLoss
             ? new Cut(gap, LimitVotesAfterLoss(survey.Self.Possible, survey))
             : RecoveryText.NoCopy(survey, gap, loss);
+    }
+
+    /// <summary>Whether the gap's last entry was never committed. Then neither was any intact entry after it.</summary>
+    private static bool WasSuperseded(LogGap gap, RecoveryFacts facts)
+    {
+        // Without a local checksum, the fetched entries are those of a trusted log. They do not fit, so it differs before the gap.
+        if (gap.End.Checksum is null && facts.Fetched is not null)
+        {
+            return true;
+        }
+
+        return facts.Survey.FindWitness() is { } witness && (witness.End.Index < gap.Through || Differs(witness.Base, gap.End));
     }
 
     /// <summary>The files stay in use, because a peer may have yet to find its own corruption. Another log bounds what they omit.</summary>

@@ -7,6 +7,12 @@ internal sealed class LogSurgery(IDisk disk, uint group)
 {
     public void Patch(LogGap gap, IReadOnlyList<LogEntry> entries)
     {
+        // A gap without a checksum gets the entries of a trusted log, which a later leader may have written.
+        if (gap.End.Checksum is null && entries is [.., var last])
+        {
+            RaiseTerm(last.Term);
+        }
+
         using IDiskFile file = disk.Open(StorageLayout.SegmentPath(gap.First));
         if (gap.End.Position is null && (gap.IsUnreadable || !gap.IsOpen))
         {
@@ -33,11 +39,7 @@ internal sealed class LogSurgery(IDisk disk, uint group)
     /// <summary>Starts the log after a committed entry, and keeps the later records.</summary>
     public void Rebase(LogReset start)
     {
-        using (var vote = VoteFile.Open(disk, isNew: false))
-        {
-            vote.Save(vote.State.Term < start.Link.Term ? new HardState(start.Link.Term, null) : vote.State);
-        }
-
+        RaiseTerm(start.Link.Term);
         MembersFile.Replace(disk, start.Membership);
         disk.CreateFolder(StorageLayout.LogFolder);
         disk.SyncFolder("");
@@ -54,6 +56,13 @@ internal sealed class LogSurgery(IDisk disk, uint group)
     }
 
     private static void Truncate(IDiskFile file, LogGap gap) => file.Shrink(gap.IsHeaderCorrupt ? 0 : gap.Position);
+
+    /// <summary>A vote that is older than the log counts as lost.</summary>
+    private void RaiseTerm(Term term)
+    {
+        using var vote = VoteFile.Open(disk, isNew: false);
+        vote.Save(vote.State.Term < term ? new HardState(term, null) : vote.State);
+    }
 
     /// <summary>Copies the records after the new start. Returns whether the log then has a segment that starts there.</summary>
     private bool TryContinue(SegmentFile source, SegmentHeader header, bool isOldest)

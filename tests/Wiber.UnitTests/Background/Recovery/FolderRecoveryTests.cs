@@ -22,8 +22,8 @@ public sealed class FolderRecoveryTests : IDisposable
     private readonly LogBuilder _entries = new(PeerProtocol.Group);
     private readonly SimulatedDisk _intact = new();
     private readonly SimulatedDisk _peerDisk;
-    private readonly LogStore _peer;
     private readonly Membership _members;
+    private LogStore _peer;
     private string[] _reachable = ["n2", "n3"];
 
     public FolderRecoveryTests()
@@ -119,6 +119,41 @@ public sealed class FolderRecoveryTests : IDisposable
         _intact.Flip(Segments[^1], _peer.Segments[^1].Bytes - 20, 1);
 
         Assert.Equal(_entries.Last, new FolderInspection(_intact, Own, default).Report.Synced.Index);
+    }
+
+    /// <summary>The torn mark and the corrupt header leave no checksum of the last entry, so the node fetches the peers' entry.</summary>
+    [Theory]
+    [InlineData(1, typeof(RecoveryAction.Patch))]
+    [InlineData(2, typeof(RecoveryAction.Cut))]
+    public void A_corrupt_last_entry_that_a_later_leader_has_replaced_needs_no_rebuild(int replaced, Type repair)
+    {
+        DirectoryInfo folder = Directory.CreateTempSubdirectory("wiber-recovery-");
+        try
+        {
+            var disk = new PhysicalDisk(folder.FullName);
+            _entries.AppendMany(2, 99, term: 3);
+            List<LogEntry> own = [.. _entries.Entries];
+            (string segment, long end) = WriteLog(disk, own);
+            Corrupt(disk, segment, end - own[^1].Record.Length + 10);
+            Corrupt(disk, StorageLayout.CommitMark, 30);
+            _entries.TruncateFrom((ulong)(own.Count - replaced + 1));
+            _entries.AppendMany(replaced, 40, term: 4);
+            _peer.Persist([InTerm(4, [.. _entries.Entries.Skip((int)_peer.LastIndex.Value)])]);
+            _peer.Dispose();
+            _peer = LogStore.Open(_peerDisk, Own);
+            FolderRecovery recovery = Start(disk, default);
+
+            Assert.IsType(repair, recovery.Step(0));
+            Assert.IsType<RecoveryAction.Serve>(recovery.Step(1));
+
+            using LogStore log = LogStore.Open(disk, Own);
+            AssertHolds(log, replaced == 1 ? _entries.Entries : own[..^1]);
+            Assert.Equal(replaced == 1 ? new HardState(new Term(4), null) : Vote, log.Recovered.State.HardState);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
     }
 
     [Fact]
@@ -356,6 +391,22 @@ public sealed class FolderRecoveryTests : IDisposable
         Assert.False(_intact.Exists($"{CorruptFolder.Name}/{path}"));
     }
 
+    private static (string Segment, long End) WriteLog(IDisk disk, List<LogEntry> entries)
+    {
+        using LogStore log = LogStore.Open(disk, Own with { SegmentBytes = OneSegment.SegmentBytes });
+        log.Persist([Batch(entries) with { HardState = Vote }]);
+        return (StorageLayout.SegmentPath(entries[0].Index), log.Segments[^1].Bytes);
+    }
+
+    private static void Corrupt(IDisk disk, string path, long position)
+    {
+        using IDiskFile file = disk.Open(path);
+        byte[] stored = new byte[1];
+        file.Read(stored, position);
+        stored[0] ^= 1;
+        file.Write([stored], position);
+    }
+
     private static byte[] CreateForeignSegment(ulong term)
     {
         var disk = new SimulatedDisk();
@@ -421,7 +472,7 @@ public sealed class FolderRecoveryTests : IDisposable
         .. nodes.Where(node => _reachable.Contains(node.Id.Value)).Select(node => new PeerLog("test", node.Id, _peer.Recovered.State.Memberships[0])
         {
             Traits = PeerTraits.Electable | PeerTraits.Complete,
-            Term = Vote.Term,
+            Term = _peer.Recovered.State.HardState.Term,
             End = LogEnd.Of(_peer.Recovered.State.Last),
             Committed = LogEnd.Of(_peer.Recovered.State.Last),
             Start = _peer.FindBase(_peer.PreviousIndex),
