@@ -13,11 +13,9 @@ namespace Wiber.Simulation.Cluster;
 // The space ledger and the disk watch, in runs with small disks.
 internal sealed partial class SimulatedNode
 {
+    private readonly ExhaustedVoters _exhaustedVoters = new();
     private SpaceLedger _space = SpaceLedger.Unlimited;
     private bool _ignoresFreedSpace;
-
-    // A node that replaces an exhausted voter must store messages that were admitted for that voter's disk.
-    private bool _replacesVoter;
 
     /// <summary>The size of the disk; null if it is unlimited. Set it before the first start.</summary>
     public long? CapacityBytes { get; set; }
@@ -38,13 +36,14 @@ internal sealed partial class SimulatedNode
             return;
         }
 
+        _exhaustedVoters.NoteRestart();
         long reserve = capacity / 5;
         _space = new SpaceLedger(() => Measure(), () => reserve, _owned) { BallastBytes = reserve / 8 };
         _disk.OnSync = () =>
         {
             // On these tiny disks, a second manifest is a large part of the space for metadata.
             long manifestBytes = _disk.Exists(ArchiveManifest.TemporaryPath) ? _disk.ReadAll(ArchiveManifest.TemporaryPath).Length : 0;
-            if (!_replacesVoter
+            if (!_exhaustedVoters.ExcusesExhaustion
                 && new DiskUsage(Measure().FreeBytes + manifestBytes, capacity, reserve, Nodes: 1).Level == SpaceLevel.Exhausted)
             {
                 throw new SimulationException($"{Name} exhausted its own disk: {DescribeDisk()}");
@@ -65,7 +64,7 @@ internal sealed partial class SimulatedNode
         Check.That(report is not { IsUnreliable: false } || !Calls.Find(member.Id)!.KnowsOfArchiveLoss, $"{member.Id} lacks messages, but is margin");
         _ignoresFreedSpace |= _world.Mutant == Mutant.FreedSpaceIgnored && Budget.FullDisk is not null;
         report = report is not null && _ignoresFreedSpace ? report with { HeadroomBytes = 0 } : report;
-        _replacesVoter = report is { IsExhausted: true } || (_replacesVoter && _space.Level >= SpaceLevel.Low);
+        _exhaustedVoters.NotePoll(member.Id, report, _space.Level >= SpaceLevel.Low, NowMs);
         After(_world.Random.Next(_world.Plan.DelayUsMax), () => onEnd(report));
     }
 }
