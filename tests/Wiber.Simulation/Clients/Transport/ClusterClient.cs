@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Transport;
+using Wiber.Client.Transport.Policy;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Simulation.Cluster;
@@ -18,7 +19,7 @@ internal sealed class ClusterClient
     private readonly IReadOnlyList<SimulatedNode> _nodes;
     private readonly SimulatedTransport _transport;
     private readonly int[] _lives;
-    private readonly List<(PendingProposal Proposal, long Start)> _writes = [];
+    private readonly List<Write> _writes = [];
     private (SimulatedHost? Host, long End) _partition;
 
     public ClusterClient(World world, Random random, IReadOnlyList<SimulatedNode> nodes)
@@ -63,7 +64,7 @@ internal sealed class ClusterClient
         }
 
         _transport.Step(now);
-        _writes.RemoveAll(write => RaiseTimeouts(write.Proposal, now - write.Start));
+        _writes.RemoveAll(write => RaiseTimeouts(write, now));
     }
 
     /// <param name="method">Any method but GET is a write.</param>
@@ -79,8 +80,11 @@ internal sealed class ClusterClient
 
         bool isSlow = _world.Chance(10);
         _world.Tally.Add("slow responses", isSlow ? 1 : 0);
+        long? deadline = _transport.Now + _transport.Options.Deadline?.ToMs() + waitMs;
         return _transport.Begin(
-            _transport.CreateRequest(method, waitMs), (host, request) => Deliver(host, request, handle), isSlow ? _random.Next(3_000) : 0);
+            _transport.CreateRequest(method, waitMs),
+            (host, request) => Deliver(host, request, handle, deadline),
+            isSlow ? _random.Next(3_000) : 0);
     }
 
     /// <summary>Handles an attempt that appends entries.</summary>
@@ -89,7 +93,7 @@ internal sealed class ClusterClient
         _world.Events.After(TravelUs(), () => Array.ForEach(pending, each => node.Propose(each)));
         if (_world.IsHealed)
         {
-            _writes.Add((pending[^1], _transport.Now));
+            _writes.Add(new Write(pending[^1], _transport.Now));
         }
 
         return () => Array.TrueForAll(pending, static each => each.Task.IsCompleted)
@@ -106,38 +110,20 @@ internal sealed class ClusterClient
     /// No retry policy can succeed with a timeout below the commit latency of a healthy cluster, so the application raises it to the
     /// latency that the leader really had. Returns whether the write has completed.
     /// </summary>
-    private bool RaiseTimeouts(PendingProposal write, long elapsedMs)
+    private bool RaiseTimeouts(Write write, long now)
     {
-        TimeSpan missing = FindMissingTime(TimeSpan.FromMilliseconds(elapsedMs));
-        if (write.Task is { IsCompleted: true, Result.Status: ProposalStatus.Applied } && missing > _transport.ExtraTimeout)
+        long missingMs = Math.Max(now - write.Start - _transport.Options.AttemptTimeout.ToMs(), (now - write.DeadlineAfterHandshake) ?? 0);
+        var missing = TimeSpan.FromMilliseconds(missingMs);
+        if (write.Proposal.Task is { IsCompleted: true, Result.Status: ProposalStatus.Applied } && missing > _transport.ExtraTimeout)
         {
             _world.Tally.Add("clients whose timeout was below the commit latency", _transport.ExtraTimeout == TimeSpan.Zero ? 1 : 0);
             _transport.ExtraTimeout = missing;
         }
 
-        return write.Task.IsCompleted;
+        return write.Proposal.Task.IsCompleted;
     }
 
-    /// <summary>
-    /// A write that times out closes its connection. If the handshake ends just before the call's deadline, every call therefore
-    /// opens a new one, and needs time for a redirect, the handshake and the commit. A redirect takes no longer than a commit. A
-    /// handshake that outlasts its call earns no time, because its connection must serve the next call.
-    /// </summary>
-    private TimeSpan FindMissingTime(TimeSpan latency)
-    {
-        WiberClientOptions options = _transport.Options;
-        TimeSpan forAttempt = latency - options.AttemptTimeout;
-        var handshake = TimeSpan.FromMilliseconds(_transport.Hosts[0].HandshakeMs);
-        if (options.Deadline is not { } deadline || handshake == TimeSpan.Zero || handshake >= deadline + _transport.ExtraTimeout)
-        {
-            return forAttempt;
-        }
-
-        TimeSpan forCall = latency + handshake + latency - deadline;
-        return forCall > forAttempt ? forCall : forAttempt;
-    }
-
-    private Func<Attempt?> Deliver(SimulatedHost host, ApiRequest request, Func<SimulatedNode, Func<Attempt?>> handle)
+    private Func<Attempt?> Deliver(SimulatedHost host, ApiRequest request, Func<SimulatedNode, Func<Attempt?>> handle, long? deadline)
     {
         SimulatedNode node = _nodes[host.Number];
         node = request.IsToForward && node.Leader is { } leader ? _nodes[NodeProfile.NumberOf(leader.Value)] : node;
@@ -147,7 +133,13 @@ internal sealed class ClusterClient
         }
 
         int life = node.Life;
+        int writes = _writes.Count;
         Func<Attempt?>? poll = _world.Chance(20) ? null : handle(node);
+        if (_writes.Count > writes && host.HandshakeMs > 0 && host.LastOpened == _transport.Now)
+        {
+            _writes[^1] = _writes[^1] with { DeadlineAfterHandshake = deadline };
+        }
+
         return poll is null || _world.Chance(30) ? () => null : () => node.Life == life ? poll() : Unknown;
     }
 
@@ -163,5 +155,14 @@ internal sealed class ClusterClient
             ProposalStatus.Overloaded => SimulatedTransport.Failure(AttemptOutcome.NotDone, WiberErrorCodes.Overloaded, 503),
             _ => Unknown,
         };
+    }
+
+    private sealed record Write(PendingProposal Proposal, long Start)
+    {
+        /// <summary>
+        /// The configured deadline of the call, if the write has waited for a TLS handshake. A write that misses it closes its
+        /// connection, so the next call needs a handshake too.
+        /// </summary>
+        public long? DeadlineAfterHandshake { get; init; }
     }
 }

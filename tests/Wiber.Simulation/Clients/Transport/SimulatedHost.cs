@@ -41,6 +41,8 @@ internal sealed class SimulatedHost(int number)
 
     public int ConnectionsOpened { get; private set; }
 
+    public long LastOpened { get; private set; } = Timing.Never;
+
     public int HandshakesInFlight => _openings.Count(opening => opening.Setup.HasBegunHandshake);
 
     /// <summary>Whether the client has connected to the node since it last saw it down.</summary>
@@ -82,6 +84,7 @@ internal sealed class SimulatedHost(int number)
                 IsConfirmed |= isOpen;
                 _idle += isOpen ? 1 : 0;
                 ConnectionsOpened += isOpen ? 1 : 0;
+                LastOpened = isOpen ? now : LastOpened;
             }
         }
     }
