@@ -1,6 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Mirroring;
+using Wiber.Client.Kafka;
 
 namespace Wiber.Client;
 
@@ -46,7 +46,7 @@ public sealed partial class WiberClient
         }
 
         // The key of a mirrored output is a position in another cluster.
-        return found.Messages is [var stored] && stored.FindHeader(MirrorCopy.OffsetHeader) is null
+        return found.Messages is [var stored] && stored.FindHeader(OwnHeaders.MirrorOffset) is null
             && JobAttempt.Parse(stored.FindHeader(JobAttempt.Header)) is var attempt && attempt?.IsObsolete(job.Status) != true
             ? new JobOutput
             {

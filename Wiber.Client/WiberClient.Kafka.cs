@@ -5,7 +5,7 @@ namespace Wiber.Client;
 
 public sealed partial class WiberClient
 {
-    /// <summary>Gets the id and the live brokers of the Kafka cluster behind a <see cref="Kafka.KafkaBridge"/>.</summary>
+    /// <summary>Gets the id and the live brokers of the Kafka cluster behind a Kafka bridge.</summary>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <returns>A node for each broker, with its id and a <c>kafka://host:port</c> URL.</returns>
     /// <exception cref="InvalidOperationException">This client is connected to Wiber nodes.</exception>

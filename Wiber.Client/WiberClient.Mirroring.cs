@@ -90,6 +90,4 @@ internal sealed record KafkaTopicDetails(
 [JsonSerializable(typeof(TransactionEpoch))]
 [JsonSerializable(typeof(KafkaTopicDetails))]
 [JsonSerializable(typeof(TopicGuarantees))]
-[JsonSerializable(typeof(MirrorCheckpoint))]
-[JsonSerializable(typeof(MirrorClaim))]
 internal sealed partial class MirrorJsonContext : JsonSerializerContext;

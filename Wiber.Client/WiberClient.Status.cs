@@ -371,7 +371,7 @@ public sealed partial class WiberClient
             return Describe(url, node, moved, []) with { ConfiguredUrl = NodeAddress.Format(address) };
         }
 
-        NodeProcessState process = _config is null || node is null ? default : new NodeProcess(_config, node).GetVisibleState();
+        NodeProcessState process = node is null ? default : NodeProcessState.Of(NodePidFile.FindCurrent(node.DataDirectory));
 
         // A node on another machine has no process here, but it answers.
         NodeRunState state = process.State == NodeRunState.Down && answer is not null ? NodeRunState.Up : process.State;

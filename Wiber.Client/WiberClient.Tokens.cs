@@ -44,9 +44,9 @@ public sealed partial class WiberClient
         WiberJsonContext.Default.TokenDescription);
 
     /// <summary>Also revokes the entry of the caller's token file, which only nodes that are down might have.</summary>
-    internal async Task<TokenChange> RevokeTokenAsync(string name, TokenEntry? local, CancellationToken cancellationToken)
+    internal async Task<TokenChange> RevokeTokenAsync(string name, ReadOnlyMemory<byte>? localHash, CancellationToken cancellationToken)
     {
-        string query = local is null ? "" : $"?hash={Convert.ToHexString(local.Hash.Span)}";
+        string query = localHash is { } hash ? $"?hash={Convert.ToHexString(hash.Span)}" : "";
         ApiRequest request = Change(HttpMethod.Delete, $"/v1/tokens/{PathSegment(name, "token")}{query}", default);
         return Read(await SendToAllAsync(request, cancellationToken).ConfigureAwait(false), WiberJsonContext.Default.TokenChange);
     }

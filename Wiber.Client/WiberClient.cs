@@ -144,6 +144,8 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
 
     internal string? BaseDirectory => _options.BaseDirectory;
 
+    internal TimeSpan CallTimeout => _options.CallTimeout;
+
     /// <summary>Uses a new <see cref="ProducerId"/> for later publishes. Publishes in flight keep theirs.</summary>
     public void RenewProducerId() => Interlocked.Exchange(ref _window, new PublishWindow()).Retire();
 

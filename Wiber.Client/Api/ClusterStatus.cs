@@ -60,6 +60,10 @@ public sealed record ClusterStatus
         return ProgressReport.OfBytes(
             $"{node} is fetching the archive", storage.ArchiveBytes + storage.FetchedBytes, total, true).Message;
     }
+
+    /// <summary>A removed node needs seconds to learn that it is retired, but unlike a new node it has applied log entries.</summary>
+    internal bool WasRemoved(ClusterNodeStatus node) =>
+        node.Member == false && (node.Health == "retired" || (node.AppliedIndex > 0 && Leader is not null));
 }
 
 /// <summary>

@@ -32,27 +32,6 @@ public sealed record NewToken
     /// </summary>
     public string? Token { get; init; }
 
-    /// <summary>Validates the request and derives what is stored of <see cref="Token"/>.</summary>
-    /// <exception cref="FormatException">A value is invalid.</exception>
-    public TokenEntry ToEntry()
-    {
-        IReadOnlyList<string>?[] lists = [Topics, Groups, TransactionalIds];
-        ApiRole[] roles = Array.FindAll(Enum.GetValues<ApiRole>(), each => TokenFile.NameOf(each) == Role);
-        string? problem = FindNameProblem(Name)
-            ?? (roles.Length == 0 ? "the role must be monitor, read, write or admin"
-            : !ApiToken.IsWellFormed(Token) ? "a token must be wiber_ followed by 256 random bits in base64url"
-            : ExpiresAt <= DateTimeOffset.UtcNow ? $"the expiry time {ExpiresAt:u} is in the past"
-            : lists.Any(list => list is not null && list.Any(string.IsNullOrEmpty)) ? "a pattern must not be empty"
-            : lists.Any(list => list is not null) && lists.All(list => list is null or [])
-                ? "the lists of patterns are empty; omit them to grant the role on all topics and groups"
-            : null);
-        return problem is not null ? throw new FormatException(problem) : TokenEntry.Of(Name, roles[0], Token!) with
-        {
-            Rights = TokenRights.Of(roles[0], Topics, Groups, TransactionalIds),
-            ExpiresAt = ExpiresAt is { } time ? DateTimeOffset.FromUnixTimeMilliseconds(time.ToUnixTimeMilliseconds()) : null,
-        };
-    }
-
     /// <summary>Returns the reason why a text is not a valid name for a new token, or null.</summary>
     public static string? FindNameProblem(string name) =>
         ApiToken.IsWellFormed(name) ? "the token name looks like a token; specify a name, which is not secret"
@@ -97,22 +76,8 @@ public sealed record TokenDescription
     /// <summary>Gets a value indicating whether the token may perform every operation.</summary>
     [JsonIgnore]
     public bool IsUnrestricted => Rules is null
-        ? Role == TokenFile.NameOf(ApiRole.Admin)
+        ? Role == "admin"
         : new TokenRights(Rules.Select(AccessRule.Parse)).IsUnrestricted;
-
-    /// <summary>Describes a stored token.</summary>
-    public static TokenDescription Of(TokenEntry entry, string source)
-    {
-        ArgumentNullException.ThrowIfNull(entry);
-        return new TokenDescription
-        {
-            Name = entry.Name,
-            Role = TokenFile.NameOf(entry.Role),
-            Rules = entry.IsScoped ? [.. entry.Rights.Rules.Select(rule => rule.ToString())] : null,
-            ExpiresAt = entry.ExpiresAt,
-            Source = source,
-        };
-    }
 }
 
 /// <summary>Represents the response to <c>GET /v1/tokens</c>.</summary>

@@ -5,7 +5,7 @@ namespace Wiber.Client.Configuration;
 
 /// <summary>
 /// Represents the contents of a cluster.toml. An instance returned by <see cref="Load"/> is complete and validated; an instance
-/// created in code is validated when <see cref="ClusterConfigWriter"/> writes it.
+/// created in code is validated when it is written.
 /// </summary>
 public sealed class ClusterConfig
 {

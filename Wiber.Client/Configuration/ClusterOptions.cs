@@ -197,7 +197,7 @@ public sealed record SecurityOptions
 
     /// <summary>
     /// Gets the host names, in addition to those of the nodes, that the nodes and the gateway accept in requests, such as the
-    /// public name of a proxy. See <see cref="Wiber.Client.Security.RequestHost"/>.
+    /// public name of a proxy.
     /// </summary>
     public IReadOnlyList<string> AllowedHosts { get; init; } = [];
 

@@ -1,5 +1,4 @@
 using Wiber.Client.Api;
-using Wiber.Client.Lifecycle;
 
 namespace Wiber.Client.Diagnostics;
 
@@ -96,7 +95,7 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 MemberCheck,
                 Name(node),
                 "the node is in the configuration file but is not a cluster member",
-                StaleConfig.WasRemoved(node, cluster.Status)
+                cluster.Status.WasRemoved(node)
                     ? "It was removed. Stop it, then remove it from the file."
                     : $"{advice.TakeIn(Name(node))}, or remove it from the file. If it was a member before the first host was rebuilt, "
                         + $"this is a second cluster: start the node instead, and see {RecoveryGuide.TwoClusters}.");

@@ -20,4 +20,7 @@ public static class OwnHeaders
 
     /// <summary>The media type of the payload.</summary>
     public const string ContentType = "content-type";
+
+    /// <summary>On a mirror's copy, the offset of the original.</summary>
+    internal const string MirrorOffset = "wiber-mirror-offset";
 }

@@ -141,7 +141,9 @@ public sealed record NodePidFile(int Pid, string StartToken, string Node, string
     internal string? Version { get; init; }
 
     /// <summary>Whether a command started the process, instead of a service manager or a terminal.</summary>
-    internal bool IsDetached() => ProcessControl.Current.CommandLineOf(Pid)?.Contains("--detached", StringComparison.Ordinal) == true;
+    internal bool IsDetached() => ProcessQuery.CommandLineOf(Pid)?.Contains("--detached", StringComparison.Ordinal) == true;
+
+    internal bool IsSuspended() => ProcessQuery.IsSuspended(Pid);
 
     /// <summary>Determines whether the process that wrote the file is still running.</summary>
     public bool IsCurrent() => ProcessIdentity.IsAlive(Pid, StartToken);

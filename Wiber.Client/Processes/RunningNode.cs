@@ -32,7 +32,7 @@ internal sealed partial record RunningNode(int Pid, string ConfigPath, string Da
 
     private static RunningNode? Find(int pid)
     {
-        string commandLine = ProcessControl.Current.CommandLineOf(pid) ?? "";
+        string commandLine = ProcessQuery.CommandLineOf(pid) ?? "";
         if (!commandLine.Contains(Program, StringComparison.Ordinal))
         {
             return null;

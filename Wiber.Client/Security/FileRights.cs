@@ -21,16 +21,6 @@ public static class FileRights
     public static void RequireUnchangedByOthers(string path) =>
         Require(path, OthersWrite, "the file is writable by users other than its owner; run: chmod go-w");
 
-    /// <summary>Creates a file that only its owner can read.</summary>
-    internal static FileStream CreateSecret(string path) => OperatingSystem.IsWindows()
-        ? WindowsAcl.CreateOwnerOnly(path)
-        : new FileStream(path, new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.Write,
-            UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-        });
-
     private static void Require(string path, UnixFileMode forbidden, string advice)
     {
         if (!File.Exists(path))

@@ -1,3 +1,4 @@
+using Wiber.Client.Diagnostics;
 using Wiber.Client.Files;
 using Wiber.Client.Security;
 
@@ -75,7 +76,7 @@ internal sealed class CertificateWatch : IAsyncDisposable
     {
         DateTimeOffset now = DateTimeOffset.UtcNow;
         DateTimeOffset end = _tls.ExpiresAt;
-        if (now < _nextWarning || end - now >= ServerCertificate.RenewalPeriod)
+        if (now < _nextWarning || end - now >= CertificateExpiry.RenewalPeriod)
         {
             return;
         }

@@ -220,7 +220,7 @@ public sealed class StartWiberClusterCommand : ClusterCommand
 
     private void WarnOfRemoved(ClusterStatus status)
     {
-        foreach (ClusterNodeStatus node in status.Nodes.Where(each => StaleConfig.WasRemoved(each, status)))
+        foreach (ClusterNodeStatus node in status.Nodes.Where(status.WasRemoved))
         {
             WriteWarning($"{node.Id} was removed from the cluster; run Stop-WiberNode {node.Id}, then delete it from {Target}");
         }

@@ -1,6 +1,5 @@
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
 
 namespace Wiber.Tui.Formatting;
 
@@ -114,13 +113,13 @@ internal static class ClusterStatusText
             .Select(node => $"{node.Id} cannot store messages because its disk is full"))
         .Concat(status.Nodes
             .Where(node => node.Member is false)
-            .Select(node => StaleConfig.WasRemoved(node, status)
+            .Select(node => status.WasRemoved(node)
                 ? $"{node.Id} was removed from the cluster; run wiber stop {node.Id} with this configuration file, "
                     + "then delete the node from the file"
                 : $"{node.Id} is not a member of the cluster; run wiber node add {node.Id}"));
 
     private static Cell RoleOf(ClusterNodeStatus node, ClusterStatus status) =>
-        Cell.Of(StaleConfig.WasRemoved(node, status) ? "removed" : node.Role);
+        Cell.Of(status.WasRemoved(node) ? "removed" : node.Role);
 
     private static Cell Name(ClusterNodeStatus node, ClusterStatus status)
     {

@@ -1,7 +1,7 @@
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
-using Wiber.Client.Security;
+using Wiber.Client.Files;
 using Wiber.Client.Text;
 
 namespace Wiber.Tui.Handlers;
@@ -28,7 +28,7 @@ internal sealed class AttemptFiles : IDisposable
         if (payload is not null)
         {
             environment["WIBER_MESSAGE_PAYLOAD_FILE"] = _payload;
-            using FileStream file = FileRights.CreateSecret(_payload);
+            using FileStream file = DurableFile.CreateSecret(_payload);
             file.Write(payload);
         }
     }

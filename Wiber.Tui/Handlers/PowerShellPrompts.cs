@@ -59,7 +59,7 @@ internal static partial class PowerShellPrompts
             }
 
             // A process that is exiting has an empty command line. One that cannot be read counts as having no options.
-            return ProcessControl.Current.CommandLineOf(pid) is not "" and var line && CanPrompt(process.ProcessName, line ?? "");
+            return ProcessQuery.CommandLineOf(pid) is not "" and var line && CanPrompt(process.ProcessName, line ?? "");
         }
         catch (Exception error) when (error is ArgumentException or InvalidOperationException or Win32Exception)
         {

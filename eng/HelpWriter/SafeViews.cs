@@ -46,7 +46,7 @@ internal static partial class SafeViews
         Type TypeOf(XElement view)
         {
             string name = view.Descendants("TypeName").Single().Value.Split('#')[0];
-            return module.GetType(name) ?? typeof(Client.WiberClient).Assembly.GetType(name, throwOnError: true)!;
+            return module.GetType(name) ?? Type.GetType($"{name}, Wiber.Admin") ?? Type.GetType($"{name}, Wiber.Client", throwOnError: true)!;
         }
     }
 

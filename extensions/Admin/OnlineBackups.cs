@@ -5,12 +5,10 @@ using Wiber.Client.Transport;
 
 namespace Wiber.Client;
 
-public sealed partial class WiberClient
+/// <summary>Backs up a running cluster.</summary>
+public static class OnlineBackups
 {
     private const int BackupBufferBytes = 256 * 1024;
-
-    /// <summary>A node copies its lookups before it answers.</summary>
-    private static readonly TimeSpan BackupStartPatience = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan BackupIdlePatience = TimeSpan.FromSeconds(30);
 
@@ -21,6 +19,7 @@ public sealed partial class WiberClient
     /// running. The backup is taken from a follower if possible, and from another node if that one fails. If there is no leader,
     /// the call waits for one until <see cref="WiberClientOptions.CallTimeout"/>.
     /// </summary>
+    /// <param name="client">The client of the cluster.</param>
     /// <param name="target">The file to create.</param>
     /// <param name="node">The ID of the node to back up from, or null to let the client choose.</param>
     /// <param name="consistency">
@@ -32,37 +31,29 @@ public sealed partial class WiberClient
     /// <exception cref="WiberApiException">No node provided a backup.</exception>
     /// <exception cref="BackupException">The transfer was interrupted, or the backup is corrupt.</exception>
     /// <exception cref="IOException">The file cannot be written.</exception>
-    public Task<BackupSummary> BackupAsync(
+    public static Task<BackupSummary> BackupAsync(
+        this WiberClient client,
         BackupFile target,
         string? node = null,
         ReadConsistency consistency = ReadConsistency.Linearizable,
         CancellationToken cancellationToken = default) =>
-        BackUpAnyAsync(target, node, consistency, allowsLoss: false, cancellationToken);
+        BackUpAnyAsync(client, target, node, consistency, allowsLoss: false, cancellationToken);
 
     /// <summary>
     /// Backs up the cluster like <see cref="BackupAsync"/>. If no node provides a complete backup, saves everything that one node can
     /// read, and lists the rest in <see cref="BackupManifest.Lost"/>.
     /// </summary>
     /// <inheritdoc cref="BackupAsync"/>
-    public Task<BackupSummary> SalvageAsync(
+    public static Task<BackupSummary> SalvageAsync(
+        this WiberClient client,
         BackupFile target,
         string? node = null,
         ReadConsistency consistency = ReadConsistency.Linearizable,
         CancellationToken cancellationToken = default) =>
-        BackUpAnyAsync(target, node, consistency, allowsLoss: true, cancellationToken);
+        BackUpAnyAsync(client, target, node, consistency, allowsLoss: true, cancellationToken);
 
-    /// <summary>
-    /// Reports <c>ok</c>, <c>failed</c> or <c>removed</c> to every configured node. Failures are ignored: without new reports, the
-    /// last one becomes too old, which is a problem too.
-    /// </summary>
-    internal Task ReportBackupScheduleAsync(string state, CancellationToken cancellationToken)
-    {
-        ApiRequest request = Change(HttpMethod.Put, $"/v1/backup/schedule?state={state}", default) with { AttemptTimeout = CommandTimeout };
-        return Task.WhenAll(_nodes.Select(async node => await _sender.TryAsync(request, node, cancellationToken).ConfigureAwait(false)));
-    }
-
-    private async Task<BackupSummary> BackUpAnyAsync(
-        BackupFile target, string? node, ReadConsistency consistency, bool allowsLoss, CancellationToken cancellationToken)
+    private static async Task<BackupSummary> BackUpAnyAsync(
+        WiberClient client, BackupFile target, string? node, ReadConsistency consistency, bool allowsLoss, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(target);
         long start = Stopwatch.GetTimestamp();
@@ -72,12 +63,12 @@ public sealed partial class WiberClient
         string? unavailable = null;
         while (true)
         {
-            ClusterStatus status = await GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
-            ClusterNodeStatus[] sources = await ListBackupSourcesAsync(status, node, rejected, cancellationToken).ConfigureAwait(false);
+            ClusterStatus status = await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
+            ClusterNodeStatus[] sources = await ListBackupSourcesAsync(client, status, node, rejected, cancellationToken).ConfigureAwait(false);
             ClusterNodeStatus chosen = sources.FirstOrDefault(IsUntried) ?? sources[0];
             try
             {
-                return await BackUpFromAsync(chosen, target, path, cancellationToken).ConfigureAwait(false);
+                return await BackUpFromAsync(client, chosen, target, path, cancellationToken).ConfigureAwait(false);
             }
             catch (Exception error) when (error is BackupException
                 or WiberApiException { Code: "not_ready" or WiberErrorCodes.Overloaded or WiberErrorCodes.Unreachable })
@@ -106,7 +97,7 @@ public sealed partial class WiberClient
                 (path, allowsLoss, failed) = ($"{path}&salvage=true", false, []);
             }
             catch (WiberApiException error)
-                when (error.Code == WiberErrorCodes.NoLeader && Stopwatch.GetElapsedTime(start) < _options.CallTimeout)
+                when (error.Code == WiberErrorCodes.NoLeader && Stopwatch.GetElapsedTime(start) < client.CallTimeout)
             {
                 // Other nodes may still reach the leader, so the attempts take turns among them.
                 rejected.Add(chosen.Id);
@@ -117,8 +108,8 @@ public sealed partial class WiberClient
         bool IsUntried(ClusterNodeStatus each) => !failed.Contains(each.Id);
     }
 
-    private async Task<BackupSummary> BackUpFromAsync(
-        ClusterNodeStatus chosen, BackupFile target, string path, CancellationToken cancellationToken)
+    private static async Task<BackupSummary> BackUpFromAsync(
+        WiberClient client, ClusterNodeStatus chosen, BackupFile target, string path, CancellationToken cancellationToken)
     {
         var source = new Uri(chosen.Url);
         void Report(long bytes) =>
@@ -126,14 +117,14 @@ public sealed partial class WiberClient
         return await target.WriteAsync(
             async (file, token) =>
             {
-                using HttpResponseMessage response = await OpenBackupAsync(source, path, token).ConfigureAwait(false);
+                using HttpResponseMessage response = await client.OpenBackupAsync(source, path, token).ConfigureAwait(false);
                 await CopyAsync(response, file, source, Report, token).ConfigureAwait(false);
             },
             cancellationToken).ConfigureAwait(false);
     }
 
-    private async Task<ClusterNodeStatus[]> ListBackupSourcesAsync(
-        ClusterStatus status, string? node, List<string?> rejected, CancellationToken cancellationToken)
+    private static async Task<ClusterNodeStatus[]> ListBackupSourcesAsync(
+        WiberClient client, ClusterStatus status, string? node, List<string?> rejected, CancellationToken cancellationToken)
     {
         ClusterNodeStatus[] sources = node is not null
             ? [status.Nodes.FirstOrDefault(each => each.Id == node)
@@ -150,23 +141,10 @@ public sealed partial class WiberClient
         {
             // Asked alone it answers by now, or the reason why it does not is thrown.
             sources = [sources.FirstOrDefault() ?? status.Nodes[0]];
-            await GetStatusAsync(new Uri(sources[0].Url), cancellationToken).ConfigureAwait(false);
+            await client.GetStatusAsync(new Uri(sources[0].Url), cancellationToken).ConfigureAwait(false);
         }
 
         return sources;
-    }
-
-    private async Task<HttpResponseMessage> OpenBackupAsync(Uri source, string path, CancellationToken cancellationToken)
-    {
-        ApiRequest request = Get(path, TimeSpan.Zero) with
-        {
-            LeavesBody = true,
-            Timeout = BackupStartPatience,
-            AttemptTimeout = BackupStartPatience,
-        };
-        Attempt attempt = await _sender.TryAsync(request, source, cancellationToken).ConfigureAwait(false);
-        cancellationToken.ThrowIfCancellationRequested();
-        return attempt.Response ?? throw attempt.Error ?? NotOfThisApi(null);
     }
 
     /// <summary>A node that sends nothing for long has stopped, whatever its connection says.</summary>

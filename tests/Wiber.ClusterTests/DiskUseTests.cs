@@ -1,3 +1,4 @@
+using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;

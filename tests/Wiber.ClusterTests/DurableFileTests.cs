@@ -1,4 +1,5 @@
 using System.Text;
+using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;

@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.Text;
 using Confluent.Kafka;
+using Wiber.Client;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Lifecycle;

@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
-using Wiber.Client.Processes;
 using Wiber.Client.Text;
 
 namespace Wiber.Client.Consuming.Queues;
@@ -10,6 +9,9 @@ namespace Wiber.Client.Consuming.Queues;
 /// <summary>A job that was delivered to the application.</summary>
 internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
 {
+    /// <summary>How long the programs of an attempt have between SIGTERM and SIGKILL.</summary>
+    public static readonly TimeSpan StopNoticeMax = TimeSpan.FromSeconds(5);
+
     public const int PostponeDaysMax = 366;
 
     private static readonly string Host = Environment.MachineName;
@@ -58,7 +60,7 @@ internal sealed class RunningJob(LeasedJob job, bool keepsOutput) : IRunningJob
     /// <summary>Whether the application has stopped processing the job.</summary>
     public bool HasEnded => _endCount > 0;
 
-    public TimeSpan StopNotice => job.IsHeld || job.Session.Margin > ProcessTree.Notice ? ProcessTree.Notice : job.Session.Margin;
+    public TimeSpan StopNotice => job.IsHeld || job.Session.Margin > StopNoticeMax ? StopNoticeMax : job.Session.Margin;
 
     public static TimeSpan RequirePostponement(TimeSpan delay) => delay < TimeSpan.Zero || delay.TotalDays > PostponeDaysMax
         ? throw new ArgumentException($"a job can be postponed by 0 to {PostponeDaysMax} days, but the delay is {delay}")

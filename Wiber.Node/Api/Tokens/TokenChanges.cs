@@ -59,7 +59,7 @@ internal sealed class TokenChanges(
             from each in nodes
             from entry in state.Filter(each.File)
             group (each.Node, Entry: entry) by (entry.Name, entry.Role, TokenState.HashOf(entry)) into same
-            select TokenDescription.Of(same.First().Entry, TokenDescription.InFile) with
+            select same.First().Entry.Describe(TokenDescription.InFile) with
             {
                 Nodes = [.. same.Select(holder => holder.Node).Order(StringComparer.Ordinal)],
             };
@@ -68,7 +68,7 @@ internal sealed class TokenChanges(
             Tokens =
             [
                 .. state.Tokens.Where(token => !token.IsOverlay)
-                    .Select(token => TokenDescription.Of(token.Entry, TokenDescription.InCluster) with
+                    .Select(token => token.Entry.Describe(TokenDescription.InCluster) with
                     {
                         PreviousExpiresAt = token.FindGraceEnd(DateTimeOffset.UtcNow),
                     })

@@ -28,7 +28,7 @@ internal sealed class TokensEndpoint(TokenChanges tokenChanges, Authenticator? a
         TokenEntry entry = Caller.Of(context.Request).Grant?.Entry ?? throw new ProblemException(TokenProblems.Disabled());
         bool isInCluster = authenticator!.State.Find(entry.Name) is { } stored && stored.Replaces(entry);
         return context.Response.WriteAsJsonAsync(
-            TokenDescription.Of(entry, isInCluster ? TokenDescription.InCluster : TokenDescription.InFile),
+            entry.Describe(isInCluster ? TokenDescription.InCluster : TokenDescription.InFile),
             WiberJsonContext.Default.TokenDescription,
             cancellationToken: context.RequestAborted);
     }
@@ -79,7 +79,7 @@ internal sealed class TokensEndpoint(TokenChanges tokenChanges, Authenticator? a
     {
         try
         {
-            return wanted.ToEntry();
+            return TokenEntry.Of(wanted);
         }
         catch (FormatException error)
         {

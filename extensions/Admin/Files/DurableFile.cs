@@ -85,6 +85,16 @@ public static class DurableFile
     /// <exception cref="IOException">A disk error occurred. The flush must not be retried.</exception>
     public static void SyncFolder(string folder) => Sync(folder);
 
+    /// <summary>Creates a file that only its owner can read.</summary>
+    internal static FileStream CreateSecret(string path) => OperatingSystem.IsWindows()
+        ? WindowsAcl.CreateOwnerOnly(path)
+        : new FileStream(path, new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew,
+            Access = FileAccess.Write,
+            UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+        });
+
     private static void Sync(string folder, params ReadOnlySpan<int> accepted)
     {
         int error = OperatingSystem.IsWindows() ? WindowsFiles.SyncFolder(folder) : UnixFiles.SyncFolder(folder);
@@ -100,7 +110,7 @@ public static class DurableFile
         try
         {
             using (FileStream file = keepFrom is not null && OperatingSystem.IsWindows() ? WindowsAcl.CreateLike(temporary, keepFrom)
-                : isSecret ? FileRights.CreateSecret(temporary)
+                : isSecret ? CreateSecret(temporary)
                 : new FileStream(temporary, FileMode.CreateNew, FileAccess.Write))
             {
                 file.Write(content);

@@ -9,10 +9,6 @@ internal static class StaleConfig
 {
     public static bool HasData(NodeConfig? node) => node is not null && File.Exists(NodeFiles.Identity(node.DataDirectory));
 
-    /// <summary>A removed node needs seconds to learn that it is retired, but unlike a new node it has applied log entries.</summary>
-    public static bool WasRemoved(ClusterNodeStatus node, ClusterStatus status) =>
-        node.Member == false && (node.Health == "retired" || (node.AppliedIndex > 0 && status.Leader is not null));
-
     /// <summary>Describes the running nodes that the file omits: processes in its data directory, and members elsewhere.</summary>
     public static List<string> DescribeUnlisted(ClusterConfig config, ClusterStatus? status)
     {

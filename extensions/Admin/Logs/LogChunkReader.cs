@@ -4,17 +4,6 @@ using Wiber.Client.Files;
 
 namespace Wiber.Client.Logs;
 
-/// <summary>Represents consecutive lines of a node's log.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogChunk
-{
-    /// <summary>Gets the lines as they are in the file, without line breaks.</summary>
-    public required IReadOnlyList<string> Lines { get; init; }
-
-    /// <summary>Gets the opaque position after these lines. It stays valid across log rotation and restarts.</summary>
-    public required string Cursor { get; init; }
-}
-
 /// <summary>
 /// Reads a rotating log file in chunks, for readers that disconnect and resume. A cursor consists of the checksum of a file's
 /// first line, which identifies the file after it was renamed, and a byte position.

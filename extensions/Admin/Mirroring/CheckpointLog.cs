@@ -37,7 +37,7 @@ internal sealed class CheckpointLog(MirrorContext context)
     private MirroredCluster Target => context.Target;
 
     public static OutgoingMessage ToMessage(string topic, int partition, MirrorCheckpoint checkpoint) =>
-        ToMessage(KeyOf(topic, partition), checkpoint, MirrorJsonContext.Default.MirrorCheckpoint);
+        ToMessage(KeyOf(topic, partition), checkpoint, CheckpointJsonContext.Default.MirrorCheckpoint);
 
     /// <summary>Returns the last checkpoint of a partition that was read, or null.</summary>
     public MirrorCheckpoint? Find(string topic, int partition) => _checkpoints.GetValueOrDefault(KeyOf(topic, partition));
@@ -191,7 +191,7 @@ internal sealed class CheckpointLog(MirrorContext context)
         foreach (string[] chunk in topics.Chunk(ClaimsPerBatch))
         {
             OutgoingMessage[] records =
-                [.. chunk.Select(topic => ToMessage(topic + ClaimSuffix, claim, MirrorJsonContext.Default.MirrorClaim))];
+                [.. chunk.Select(topic => ToMessage(topic + ClaimSuffix, claim, CheckpointJsonContext.Default.MirrorClaim))];
             await (Transactions is null
                 ? PublishAsync(records, cancellationToken)
                 : Transactions.CommitAsync([WiberClient.EncodeFrame(Topic, 0, records, 4_096)], cancellationToken))
@@ -240,7 +240,7 @@ internal sealed class CheckpointLog(MirrorContext context)
             string key = record.Key ?? System.Text.Encoding.UTF8.GetString((record.KeyBytes ?? default).Span);
             if (!key.EndsWith(ClaimSuffix, StringComparison.Ordinal))
             {
-                if (Parse(record, MirrorJsonContext.Default.MirrorCheckpoint) is { Source: not null, Tag: not null } checkpoint)
+                if (Parse(record, CheckpointJsonContext.Default.MirrorCheckpoint) is { Source: not null, Tag: not null } checkpoint)
                 {
                     _checkpoints[key] = checkpoint;
                 }
@@ -249,7 +249,7 @@ internal sealed class CheckpointLog(MirrorContext context)
                     _checkpoints.TryRemove(key, out _);
                 }
             }
-            else if (Parse(record, MirrorJsonContext.Default.MirrorClaim) is { } claim)
+            else if (Parse(record, CheckpointJsonContext.Default.MirrorClaim) is { } claim)
             {
                 _claims[key[..^ClaimSuffix.Length]] = claim;
                 claims.Add((key[..^ClaimSuffix.Length], claim));

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Wiber.Client.Api;
 
 namespace Wiber.Client.Mirroring;
@@ -62,3 +63,9 @@ internal sealed record MirrorCheckpoint
 /// <param name="Number">Counts the claims of that mirror.</param>
 /// <param name="TransactionalId">The id through which to fence it, or null if it writes without transactions.</param>
 internal sealed record MirrorClaim(string Run, int Number, string? TransactionalId);
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(MirrorCheckpoint))]
+[JsonSerializable(typeof(MirrorClaim))]
+internal sealed partial class CheckpointJsonContext : JsonSerializerContext;

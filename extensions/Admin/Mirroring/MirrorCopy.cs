@@ -13,7 +13,7 @@ namespace Wiber.Client.Mirroring;
 internal static class MirrorCopy
 {
     /// <summary>The header with the offset of a copy's original.</summary>
-    public const string OffsetHeader = "wiber-mirror-offset";
+    public const string OffsetHeader = OwnHeaders.MirrorOffset;
 
     /// <summary>
     /// The header with the comma-separated tags of the partitions that a copy came through, the original's first.

@@ -28,17 +28,10 @@ public sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProce
     public NodeConfig Node { get; } = node;
 
     /// <summary>Gets the state of the process.</summary>
-    public NodeProcessState GetState() => StateOf(Find());
+    public NodeProcessState GetState() => NodeProcessState.Of(Find());
 
     /// <summary>Like <see cref="GetState"/>, but reports no process if the caller cannot read the data directory.</summary>
-    internal NodeProcessState GetVisibleState() => StateOf(NodePidFile.FindCurrent(Node.DataDirectory));
-
-    private static NodeProcessState StateOf(NodePidFile? file) => file switch
-    {
-        null => new NodeProcessState(NodeRunState.Down, null),
-        { } process => new NodeProcessState(
-            ProcessControl.Current.IsSuspended(process) ? NodeRunState.Suspended : NodeRunState.Up, process.Pid),
-    };
+    internal NodeProcessState GetVisibleState() => NodeProcessState.Of(NodePidFile.FindCurrent(Node.DataDirectory));
 
     /// <summary>
     /// Starts the node, detached from this process and its terminal, and completes when its ports are bound; a leader might not
@@ -139,14 +132,13 @@ public sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProce
     /// <returns>False if the node is not running.</returns>
     /// <exception cref="TimeoutException">The process was not suspended in time.</exception>
     public Task<bool> SuspendAsync(CancellationToken cancellationToken = default) =>
-        SignalAsync(ProcessControl.Current.Suspend, ProcessControl.Current.IsSuspended, "suspend", cancellationToken);
+        SignalAsync(ProcessControl.Current.Suspend, process => process.IsSuspended(), "suspend", cancellationToken);
 
     /// <summary>Resumes a suspended node.</summary>
     /// <returns>False if the node is not running.</returns>
     /// <exception cref="TimeoutException">The process did not resume in time.</exception>
     public Task<bool> ResumeAsync(CancellationToken cancellationToken = default) =>
-        SignalAsync(
-            ProcessControl.Current.Resume, process => !ProcessControl.Current.IsSuspended(process), "resume", cancellationToken);
+        SignalAsync(ProcessControl.Current.Resume, process => !process.IsSuspended(), "resume", cancellationToken);
 
     /// <summary>Stops the node if it is running, and starts it.</summary>
     /// <returns>The new process ID.</returns>
@@ -214,24 +206,6 @@ public sealed record NodeProcessOptions
 
     /// <summary>The clock of <see cref="StartTimeout"/>.</summary>
     internal TimeProvider Time { get; init; } = TimeProvider.System;
-}
-
-/// <summary>Represents the state of a node's process at one moment.</summary>
-/// <param name="State">The run state.</param>
-/// <param name="Pid">The process ID, or null if the node is down.</param>
-public readonly record struct NodeProcessState(NodeRunState State, int? Pid);
-
-/// <summary>Specifies whether a node's process is running.</summary>
-public enum NodeRunState
-{
-    /// <summary>The process is not running.</summary>
-    Down,
-
-    /// <summary>The process is running.</summary>
-    Up,
-
-    /// <summary>The process exists but is suspended.</summary>
-    Suspended,
 }
 
 /// <summary>Checks whether a local port is in use.</summary>

@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using Wiber.Client.Consuming.Queues;
 
 namespace Wiber.Client.Processes;
 
@@ -10,7 +11,7 @@ namespace Wiber.Client.Processes;
 internal sealed class ProcessTree : IDisposable
 {
     /// <summary>The time between SIGTERM and SIGKILL.</summary>
-    public static readonly TimeSpan Notice = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan Notice = RunningJob.StopNoticeMax;
 
     private const int PollMs = 10;
 

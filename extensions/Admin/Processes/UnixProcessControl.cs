@@ -1,6 +1,4 @@
 using System.ComponentModel;
-using System.Diagnostics;
-using System.Globalization;
 using System.Runtime.InteropServices;
 
 namespace Wiber.Client.Processes;
@@ -21,7 +19,7 @@ internal sealed class UnixProcessControl : ProcessControl
         var children = new List<int>();
         string[] entries = OperatingSystem.IsLinux()
             ? Directory.GetDirectories("/proc")
-            : Run("/usr/bin/pgrep", "-P", string.Join(',', parents)).Split('\n');
+            : ProcessQuery.Run("/usr/bin/pgrep", "-P", string.Join(',', parents)).Split('\n');
         foreach (string entry in entries)
         {
             if (int.TryParse(Path.GetFileName(entry), out int pid)
@@ -48,27 +46,6 @@ internal sealed class UnixProcessControl : ProcessControl
 
     public override void Resume(NodePidFile process) => Send(process, SignalContinue);
 
-    public override bool IsSuspended(NodePidFile process) => OperatingSystem.IsLinux()
-        ? LinuxProcessStat.TryRead(process.Pid) is { IsStopped: true }
-        : AskPs(process.Pid, "state=").StartsWith('T');
-
-    public override string? CommandLineOf(int pid)
-    {
-        if (!OperatingSystem.IsLinux())
-        {
-            return AskPs(pid, "command=");
-        }
-
-        try
-        {
-            return File.ReadAllText($"/proc/{pid}/cmdline").Replace('\0', ' ');
-        }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
-        {
-            return null;
-        }
-    }
-
     private static void Send(NodePidFile process, int signal)
     {
         if (kill(process.Pid, signal) == 0)
@@ -82,18 +59,6 @@ internal sealed class UnixProcessControl : ProcessControl
             throw new Win32Exception(error,
                 $"cannot send signal {signal} to process {process.Pid}: {Marshal.GetPInvokeErrorMessage(error)}");
         }
-    }
-
-    /// <summary>A column of ps, for systems without /proc.</summary>
-    private static string AskPs(int pid, string column) =>
-        Run("/bin/ps", "-ww", "-o", column, "-p", pid.ToString(CultureInfo.InvariantCulture));
-
-    private static string Run(string program, params string[] arguments)
-    {
-        using Process ps = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
-        string answer = ps.StandardOutput.ReadToEnd();
-        ps.WaitForExit();
-        return answer.Trim();
     }
 
     [DllImport("libc", SetLastError = true)]

@@ -2,9 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
-using System.Text;
 using Microsoft.Win32.SafeHandles;
-using ThreadState = System.Diagnostics.ThreadState;
 
 namespace Wiber.Client.Processes;
 
@@ -12,13 +10,12 @@ namespace Wiber.Client.Processes;
 [SupportedOSPlatform("windows")]
 internal sealed class WindowsProcessControl : ProcessControl
 {
-    private const int ProcessCommandLineInformation = 60;
     private const int SnapshotOfProcesses = 2;
 
     public override void RequestStop(NodePidFile process)
     {
         // A halted process would not see the event.
-        if (IsSuspended(process))
+        if (process.IsSuspended())
         {
             Resume(process);
         }
@@ -33,31 +30,6 @@ internal sealed class WindowsProcessControl : ProcessControl
 
     public override void Resume(NodePidFile process) =>
         WithProcess(process, target => ThrowIfFailed(NtResumeProcess(target.SafeHandle)));
-
-    public override bool IsSuspended(NodePidFile process)
-    {
-        bool suspended = false;
-        WithProcess(process, target => suspended = target.Threads.Cast<ProcessThread>().All(
-            thread => thread.ThreadState == ThreadState.Wait && thread.WaitReason == ThreadWaitReason.Suspended));
-        return suspended;
-    }
-
-    public override string? CommandLineOf(int pid)
-    {
-        // A UNICODE_STRING, whose first field is its length in bytes, and behind it the text.
-        byte[] answer = new byte[(2 * IntPtr.Size) + ushort.MaxValue];
-        try
-        {
-            using Process target = Process.GetProcessById(pid);
-            ThrowIfFailed(NtQueryInformationProcess(
-                target.SafeHandle, ProcessCommandLineInformation, answer, answer.Length, out _));
-            return Encoding.Unicode.GetString(answer, 2 * IntPtr.Size, BitConverter.ToUInt16(answer));
-        }
-        catch (Exception error) when (error is ArgumentException or InvalidOperationException or Win32Exception)
-        {
-            return null;
-        }
-    }
 
     public override List<int> FindChildren(List<int> parents)
     {
@@ -105,10 +77,6 @@ internal sealed class WindowsProcessControl : ProcessControl
 
     [DllImport("ntdll.dll")]
     private static extern int NtResumeProcess(SafeProcessHandle process);
-
-    [DllImport("ntdll.dll")]
-    private static extern int NtQueryInformationProcess(
-        SafeProcessHandle process, int kind, byte[] answer, int answerLength, out int length);
 
     [DllImport("ntdll.dll")]
     private static extern int RtlNtStatusToDosError(int status);

@@ -118,7 +118,7 @@ public sealed partial class TokenManager(WiberClient client, ClusterConfig? conf
             await TryClusterAsync(survey, () => client.GetTokensAsync(cancellationToken)).ConfigureAwait(false);
         return list ?? new TokenList
         {
-            Tokens = [.. TokenFile.Read(FilePath).Select(entry => TokenDescription.Of(entry, TokenDescription.InFile))],
+            Tokens = [.. TokenFile.Read(FilePath).Select(entry => entry.Describe(TokenDescription.InFile))],
             Unconfirmed = [.. config!.Nodes.Select(node => new UnconfirmedNode(node.Id, Explain(survey.ErrorOf(node) ?? error)))],
         };
     }
@@ -133,7 +133,7 @@ public sealed partial class TokenManager(WiberClient client, ClusterConfig? conf
         Survey survey = await SurveyAsync(client, cancellationToken).ConfigureAwait(false);
         TokenEntry? local = FindInFile(name);
         (TokenChange? revoked, WiberApiException? error) =
-            await TryClusterAsync(survey, () => client.RevokeTokenAsync(name, local, cancellationToken)).ConfigureAwait(false);
+            await TryClusterAsync(survey, () => client.RevokeTokenAsync(name, local?.Hash, cancellationToken)).ConfigureAwait(false);
         if (revoked is not null)
         {
             EditIfWritable(local, entry => TokenFile.Remove(FilePath, entry.Name));
@@ -175,7 +175,7 @@ public sealed partial class TokenManager(WiberClient client, ClusterConfig? conf
     {
         try
         {
-            return token.ToEntry();
+            return TokenEntry.Of(token);
         }
         catch (FormatException error)
         {

@@ -73,7 +73,7 @@ internal sealed class GatewayLogins : IAsyncDisposable
     {
         string hash = Convert.ToHexString(ApiToken.Hash(token));
         TokenDescription? ofFile =
-            _file?.Find(token) is { } grant ? TokenDescription.Of(grant.Entry, TokenDescription.InFile) : null;
+            _file?.Find(token) is { } grant ? grant.Entry.Describe(TokenDescription.InFile) : null;
         try
         {
             using WiberClient holder = _client.WithToken(token);

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Consuming;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
+using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;

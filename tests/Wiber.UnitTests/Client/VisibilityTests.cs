@@ -19,7 +19,7 @@ public sealed class VisibilityTests
     public void A_namespace_of_plumbing_shows_only_the_types_that_users_need(string name, string expected)
     {
         IEnumerable<string> shown =
-            from type in typeof(WiberClient).Assembly.GetExportedTypes()
+            from type in typeof(WiberClient).Assembly.GetExportedTypes().Concat(typeof(SetupException).Assembly.GetExportedTypes())
             where type.Namespace == $"Wiber.Client.{name}" && !type.IsNested
             where type.GetCustomAttribute<EditorBrowsableAttribute>(inherit: false)?.State != EditorBrowsableState.Never
             select type.Name;

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using Mono.Cecil;
 using Mono.Cecil.Cil;
 using Wiber.Client;
+using Wiber.Client.Reading;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Clock;
@@ -14,6 +15,7 @@ public sealed partial class InjectedClockTests
 {
     [Theory]
     [InlineData(typeof(WiberClient), "Clocks.cs: CancelAfter, Clocks.cs: get_TickCount64")]
+    [InlineData(typeof(TopicReader), "")]
     [InlineData(typeof(RaftCore), "PeerNetwork.cs: Sleep")]
     public void Only_the_listed_calls_bypass_the_injected_clock(Type inAssembly, string allowed)
     {
@@ -21,7 +23,7 @@ public sealed partial class InjectedClockTests
 
         IEnumerable<string> found = module.GetTypes().SelectMany(type => type.Methods).Where(method => method.HasBody).SelectMany(Find);
 
-        Assert.Equal(allowed.Split(", "), found.Order(StringComparer.Ordinal));
+        Assert.Equal(allowed, string.Join(", ", found.Order(StringComparer.Ordinal)));
     }
 
     private static IEnumerable<string> Find(MethodDefinition method) =>
@@ -41,6 +43,7 @@ public sealed partial class InjectedClockTests
     [GeneratedRegex(
         """
         /Wiber\.Client/(Transport/ | Consuming/ | Reading/ | WiberClient\.(Jobs|Read|Requests)\.cs)
+        | /extensions/Admin/(Consuming | Reading)/
         | /Wiber\.Node/Peers/(ControlStream | Peer(Endpoint|Link|Liveness|Network|Stream|StreamContent))\.cs
         | /Wiber\.Node/Api/(Connections/(ProgressTimeout|RequestReader) | Json/PackedBody)\.cs
         """,

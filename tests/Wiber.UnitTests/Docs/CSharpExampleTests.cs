@@ -12,7 +12,8 @@ public sealed partial class CSharpExampleTests(SingleNode node) : IClassFixture<
 {
     private const string NoEntryPoint = "CS5001";
 
-    private static readonly string[] Folders = [".", "docs/guides", "docs/reference", "Wiber.Client", "extensions/Hosting", "extensions/Testing"];
+    private static readonly string[] Folders =
+        [".", "docs/guides", "docs/reference", "Wiber.Client", "extensions/Admin", "extensions/Hosting", "extensions/Testing"];
 
     /// <summary>The names that the examples leave to the reader. An example's own declarations hide them.</summary>
     private static readonly SyntaxTree Context = CSharpSyntaxTree.ParseText("""
@@ -166,6 +167,6 @@ public sealed partial class CSharpExampleTests(SingleNode node) : IClassFixture<
     [GeneratedRegex(@"AddOpenTelemetry|\[JsonSerializable")]
     private static partial Regex NeedsPackageOrGenerator();
 
-    [GeneratedRegex(@"^(System|netstandard|Microsoft\.(AspNetCore|Extensions)|Wiber\.Client|Confluent|xunit\.(core|assert))\.")]
+    [GeneratedRegex(@"^(System|netstandard|Microsoft\.(AspNetCore|Extensions)|Wiber\.(Admin|Client)|Confluent|xunit\.(core|assert))\.")]
     private static partial Regex Library();
 }

@@ -153,7 +153,7 @@ public sealed class CmdletTests
         foreach (XElement view in formats.Descendants("View"))
         {
             string name = view.Descendants("TypeName").Single().Value.Split('#')[0];
-            Type? type = Module.GetType(name) ?? typeof(WiberApiException).Assembly.GetType(name);
+            Type? type = Module.GetType(name) ?? Type.GetType($"{name}, Wiber.Admin") ?? Type.GetType($"{name}, Wiber.Client");
             Assert.True(type is not null, $"there is no {name}");
             foreach (XElement property in view.Descendants("PropertyName"))
             {

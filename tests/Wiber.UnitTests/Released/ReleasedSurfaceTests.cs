@@ -27,6 +27,7 @@ public sealed class ReleasedSurfaceTests(SingleNode node) : IClassFixture<Single
 
     [Theory]
     [InlineData("Wiber.Client")]
+    [InlineData("extensions/Admin")]
     [InlineData("extensions/Hosting")]
     [InlineData("extensions/Testing")]
     public void The_changelog_names_every_member_that_a_library_has_removed(string project)

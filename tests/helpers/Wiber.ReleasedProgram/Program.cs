@@ -1,10 +1,6 @@
 // Uses only the API of the last release, as its guides showed it. It throws if a result differs.
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Reflection;
-using System.Reflection.Metadata;
-using System.Reflection.Metadata.Ecma335;
-using System.Reflection.PortableExecutable;
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -22,8 +18,6 @@ CancellationToken token = deadline.Token;
 await using WiberTestCluster cluster = await WiberTestCluster.StartAsync();
 using var client = new WiberClient(ClusterConfig.Load(cluster.Config.FilePath), new() { CallTimeout = TimeSpan.FromMinutes(1) });
 
-ResolveReferences(typeof(ITopic<>).Assembly);
-ResolveReferences(typeof(WiberTestCluster).Assembly);
 await PublishAndConsumeAsync();
 await RequestAsync();
 await RunServiceAsync();
@@ -116,21 +110,6 @@ async Task RunJobsAsync()
     Expect("3 done", (await month.WaitForRunAsync().WaitAsync(token)).ToString());
     Expect("7.pdf", (await jobs.GetResultAsync<string>("billing", "may/7"))?.Value);
     await host.StopAsync();
-}
-
-// These packages also call internal members of Wiber.Client, and a missing one would otherwise fail only when it is called.
-static void ResolveReferences(Assembly assembly)
-{
-    using var file = new PEReader(File.OpenRead(assembly.Location));
-    MetadataReader metadata = file.GetMetadataReader();
-    foreach (MemberReferenceHandle member in metadata.MemberReferences)
-    {
-        // A member of a generic type can be resolved only with the type arguments of its caller.
-        if (metadata.GetMemberReference(member).Parent.Kind == HandleKind.TypeReference)
-        {
-            assembly.ManifestModule.ResolveMember(MetadataTokens.GetToken(member));
-        }
-    }
 }
 
 static string Describe(Activity span) =>

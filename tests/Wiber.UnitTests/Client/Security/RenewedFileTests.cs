@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
+using Wiber.Client.Files;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
 using Wiber.UnitTests.Api.Security;
@@ -138,7 +139,7 @@ public sealed class RenewedFileTests(GuardedNode node) : IClassFixture<GuardedNo
     private void WriteLogin(string token)
     {
         File.Delete(Login);
-        using var writer = new StreamWriter(FileRights.CreateSecret(Login));
+        using var writer = new StreamWriter(DurableFile.CreateSecret(Login));
         writer.WriteLine(token);
     }
 
