@@ -146,15 +146,8 @@ public sealed partial class WiberClient
         where T : class
     {
         RequireQueues();
-        try
-        {
-            ApiRequest request =
-                Change(HttpMethod.Get, $"/v1/jobs/{route}?{query.TrimStart('&')}", default) with { Limit = _jobLimit };
-            return Read(await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false), type);
-        }
-        catch (WiberApiException error) when (error.Code == "unknown_path")
-        {
-            throw NeedsUpgrade(error, "searching jobs and their errors");
-        }
+        ApiRequest request =
+            Change(HttpMethod.Get, $"/v1/jobs/{route}?{query.TrimStart('&')}", default) with { Limit = _jobLimit };
+        return Read(await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false), type);
     }
 }

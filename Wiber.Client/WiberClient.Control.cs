@@ -38,21 +38,6 @@ public sealed partial class WiberClient
     private async Task<Attempt> SendToNodeAsync(NodeConfig node, ApiRequest request, CancellationToken cancellationToken)
     {
         Attempt attempt = await _sender.TryAsync(request, node.ClientUri, cancellationToken).ConfigureAwait(false);
-        if (attempt.Outcome == AttemptOutcome.Answered)
-        {
-            return attempt;
-        }
-
-        throw attempt.Error switch
-        {
-            { Code: "unknown_path" } error => new WiberApiException(
-                error.Code,
-                error.Status,
-                $"{node.Id} runs a release without remote management; "
-                    + $"run the command on its host, {node.Host}, or upgrade the node",
-                error),
-            { } error => error,
-            null => NotOfThisApi(null),
-        };
+        return attempt.Outcome == AttemptOutcome.Answered ? attempt : throw attempt.Error ?? NotOfThisApi(null);
     }
 }

@@ -66,20 +66,13 @@ public sealed partial class WiberClient
     {
         string from = runExisting switch { true => "&from=earliest", false => "&from=latest", null => "" };
         string query = $"?replace={(replace ? "true" : "false")}{from}";
-        QueueDescription declared =
-            await CallQueueAsync(HttpMethod.Put, queue, query, policy, cancellationToken).ConfigureAwait(false);
-
-        // The node keeps an omitted rate limit or deadline. Older nodes reject both, so they are only sent to remove one.
-        QueuePolicy explicitPolicy = policy with
+        if (replace)
         {
-            RateLimit = policy.RateLimit ?? (declared.Policy.RateLimit is null ? null : "0"),
-            StartWithinMs = policy.StartWithinMs ?? (declared.Policy.StartWithinMs is null ? null : 0),
-        };
-        if (replace && explicitPolicy != policy)
-        {
-            declared = await CallQueueAsync(HttpMethod.Put, queue, query, explicitPolicy, cancellationToken).ConfigureAwait(false);
+            // The node keeps an omitted rate limit or deadline.
+            policy = policy with { RateLimit = policy.RateLimit ?? "0", StartWithinMs = policy.StartWithinMs ?? 0 };
         }
 
+        QueueDescription declared = await CallQueueAsync(HttpMethod.Put, queue, query, policy, cancellationToken).ConfigureAwait(false);
         return declared.Warning is { } warning ? declared with { Warning = Reword(warning) } : declared;
     }
 
@@ -108,25 +101,8 @@ public sealed partial class WiberClient
                 : throw new ArgumentException("a job with a parent cannot have an expected offset", nameof(jobs));
         }
 
-        try
-        {
-            return await (ClientTelemetry.RecordsSend ? ClientTelemetry.SendAsync(queue, jobs, SendToQueueAsync) : SendToQueueAsync(jobs))
-                .ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error is { Code: "unknown_path", MayBeStored: false })
-        {
-            throw NeedsUpgrade(error, "declared queues");
-        }
-        catch (WiberApiException error) when (error.IsOfRequestItself && parent is not null)
-        {
-            await ThrowIfOlderAsync(RunsVersion, "jobs with a parent", error, cancellationToken).ConfigureAwait(false);
-            throw;
-        }
-        catch (WiberApiException error) when (error is { Code: "invalid_argument", MayBeStored: false } && partition is not null)
-        {
-            // The queue's route of 0.7.0 has no partition.
-            return await SendToTopicAsync().ConfigureAwait(false);
-        }
+        return await (ClientTelemetry.RecordsSend ? ClientTelemetry.SendAsync(queue, jobs, SendToQueueAsync) : SendToQueueAsync(jobs))
+            .ConfigureAwait(false);
 
         async Task<IReadOnlyList<PublishAnswer>> SendToTopicAsync()
         {
@@ -134,22 +110,10 @@ public sealed partial class WiberClient
             return await PublishAsync(topic, jobs, Acks.Quorum, partition, cancellationToken).ConfigureAwait(false);
         }
 
-        async Task<IReadOnlyList<PublishAnswer>> SendToQueueAsync(IReadOnlyList<OutgoingMessage> messages)
+        Task<IReadOnlyList<PublishAnswer>> SendToQueueAsync(IReadOnlyList<OutgoingMessage> messages)
         {
             var route = new QueueRoute($"{QueuePath(queue)}/jobs{parent?.Query}", hasParent: parent is not null);
-            IReadOnlyList<PublishAnswer> results =
-                await PublishCoreAsync(queue, messages, Acks.Quorum, partition, route, cancellationToken).ConfigureAwait(false);
-            if (results[0].Offset is not null)
-            {
-                return results;
-            }
-
-            // A node of 0.6.0 uses the topic's acks. The same request to the topic is a duplicate, and returns the offsets.
-            OutgoingMessage[] again = [.. messages.Select(message => message with { FirstTry = route.Identity })];
-            return PublishTally.HideRetries(
-                messages,
-                await PublishCoreAsync(results[0].Topic, again, Acks.Quorum, partition: null, queue: null, cancellationToken)
-                    .ConfigureAwait(false));
+            return PublishCoreAsync(queue, messages, Acks.Quorum, partition, route, cancellationToken);
         }
     }
 
@@ -166,27 +130,8 @@ public sealed partial class WiberClient
         RequireQueues();
         string path = QueuePath(queue) + query;
         byte[] body = policy is null ? [] : JsonSerializer.SerializeToUtf8Bytes(policy, WiberJsonContext.Default.QueuePolicy);
-        try
-        {
-            ApiRequest request = Change(method, path, body) with { Limit = _jobLimit };
-            byte[] response = await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false);
-            return Read(response, WiberJsonContext.Default.QueueDescription);
-        }
-        catch (WiberApiException error) when (error.Code == "unknown_path")
-        {
-            throw NeedsUpgrade(error, "declared queues");
-        }
-        catch (WiberApiException error) when (error.IsOfRequestItself && policy is { RateLimit: not null } or { StartWithinMs: not null })
-        {
-            await ThrowIfOlderAsync(StartLimitsVersion, "a rate limit or a deadline to start", error, cancellationToken)
-                .ConfigureAwait(false);
-            throw;
-        }
-        catch (WiberApiException error) when (error.IsOfRequestItself && (policy?.MaxRunning is not null || query.Contains('&')))
-        {
-            await ThrowIfOlderAsync(RunsVersion, "replacing a policy, or one with a running limit", error, cancellationToken)
-                .ConfigureAwait(false);
-            throw;
-        }
+        ApiRequest request = Change(method, path, body) with { Limit = _jobLimit };
+        byte[] response = await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false);
+        return Read(response, WiberJsonContext.Default.QueueDescription);
     }
 }

@@ -16,11 +16,11 @@ public sealed partial class WiberClient
     /// <param name="slowdown">The delays and the rate.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="WiberApiException">The request was rejected, or the node did not respond in time.</exception>
-    public async Task<NodeIsolation> SlowAsync(Uri node, NodeSlowdown slowdown, CancellationToken cancellationToken = default)
+    public Task<NodeIsolation> SlowAsync(Uri node, NodeSlowdown slowdown, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(slowdown);
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(slowdown, WiberJsonContext.Default.NodeSlowdown);
-        return await InjectAsync(node, "/v1/slowdown", body, "be slowed", cancellationToken).ConfigureAwait(false);
+        return InjectAsync(node, "/v1/slowdown", body, cancellationToken);
     }
 
     /// <summary>
@@ -36,20 +36,12 @@ public sealed partial class WiberClient
     public Task<NodeIsolation> SkewClockAsync(Uri node, TimeSpan skew, CancellationToken cancellationToken = default)
     {
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(new ClockSkew((long)skew.TotalMilliseconds), SkewJsonContext.Default.ClockSkew);
-        return InjectAsync(node, "/v1/skew", body, "skew its clock", cancellationToken);
+        return InjectAsync(node, "/v1/skew", body, cancellationToken);
     }
 
-    private async Task<NodeIsolation> InjectAsync(Uri node, string path, byte[] body, string fault, CancellationToken cancellationToken)
+    private Task<NodeIsolation> InjectAsync(Uri node, string path, byte[] body, CancellationToken cancellationToken)
     {
         ApiRequest request = Change(HttpMethod.Put, path, body) with { AttemptTimeout = CommandTimeout };
-        try
-        {
-            return await AskOneAsync(node, request, WiberJsonContext.Default.NodeIsolation, cancellationToken).ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.Code == "unknown_path")
-        {
-            throw new WiberApiException(
-                error.Code, error.Status, $"the node at {node} runs an older release that cannot {fault}; upgrade it", error);
-        }
+        return AskOneAsync(node, request, WiberJsonContext.Default.NodeIsolation, cancellationToken);
     }
 }

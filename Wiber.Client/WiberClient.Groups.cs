@@ -20,22 +20,10 @@ public sealed partial class WiberClient
     /// <summary>Lists some of the groups whose name contains a text, those in use first.</summary>
     internal async Task<IReadOnlyList<GroupSummary>> FindGroupsAsync(string? contains, int limit, CancellationToken cancellationToken)
     {
-        string text = contains ?? "";
-        IReadOnlyList<GroupSummary> groups;
-        try
-        {
-            string filter = text.Length == 0 ? "" : "&contains=" + Uri.EscapeDataString(text);
-            string path = string.Create(CultureInfo.InvariantCulture, $"/v1/groups?limit={limit}{filter}");
-            byte[] response = await _sender.SendAsync(GetMetadata(path), cancellationToken).ConfigureAwait(false);
-            groups = Read(response, WiberJsonContext.Default.GroupList).Groups;
-        }
-        catch (WiberApiException error) when (error.Code == "invalid_argument")
-        {
-            // Release 0.3.0 rejects the parameters.
-            groups = await GetGroupsAsync(cancellationToken).ConfigureAwait(false);
-        }
-
-        return [.. groups.Where(group => group.Group.Contains(text, StringComparison.OrdinalIgnoreCase)).Take(limit)];
+        string filter = string.IsNullOrEmpty(contains) ? "" : "&contains=" + Uri.EscapeDataString(contains);
+        string path = string.Create(CultureInfo.InvariantCulture, $"/v1/groups?limit={limit}{filter}");
+        byte[] response = await _sender.SendAsync(GetMetadata(path), cancellationToken).ConfigureAwait(false);
+        return Read(response, WiberJsonContext.Default.GroupList).Groups;
     }
 
     /// <summary>Describes a consumer group, including its members, offsets and lag.</summary>
@@ -68,18 +56,21 @@ public sealed partial class WiberClient
     /// <exception cref="WiberApiException">
     /// The request was rejected, or was not confirmed in time, in which case it is safe to retry.
     /// </exception>
-    public Task<GroupAssignment> JoinGroupAsync(
+    public async Task<GroupAssignment> JoinGroupAsync(
         string group, string member, GroupJoin join, CancellationToken cancellationToken = default)
     {
-        return join is { Queue: true } ? JoinQueueAsync(SendAsync, cancellationToken) : SendAsync();
+        if (join is { Queue: true })
+        {
+            RequireQueues();
+        }
 
-        Task<GroupAssignment> SendAsync() => ChangeAsync(
+        return await ChangeAsync(
             HttpMethod.Put,
             MemberPath(group, member),
             join,
             WiberJsonContext.Default.GroupJoin,
             WiberJsonContext.Default.GroupAssignment,
-            cancellationToken);
+            cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Sends a heartbeat for a member and returns its assignment.</summary>
@@ -146,25 +137,13 @@ public sealed partial class WiberClient
         string group, GroupAttempt attempt, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(attempt);
-        try
-        {
-            return await ChangeAsync(
-                HttpMethod.Post,
-                $"{GroupPath(group)}/attempts",
-                attempt,
-                WiberJsonContext.Default.GroupAttempt,
-                WiberJsonContext.Default.AttemptAnswer,
-                cancellationToken).ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.Code == "unknown_path")
-        {
-            throw new WiberApiException(
-                error.Code,
-                error.Status,
-                "the leader runs an older release that cannot count a consumer's attempts to process a message; "
-                    + "upgrade all nodes, or remove the consumer's limit on attempts",
-                error);
-        }
+        return await ChangeAsync(
+            HttpMethod.Post,
+            $"{GroupPath(group)}/attempts",
+            attempt,
+            WiberJsonContext.Default.GroupAttempt,
+            WiberJsonContext.Default.AttemptAnswer,
+            cancellationToken).ConfigureAwait(false);
     }
 
     private static string GroupPath(string group)

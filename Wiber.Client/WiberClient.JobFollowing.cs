@@ -35,16 +35,9 @@ public sealed partial class WiberClient
     {
         RequireQueues();
         string query = Pair("queue", queue) + Pair("since", since is { } time ? TimestampConverter.ToText(time) : null);
-        try
-        {
-            byte[] body = await _sender.SendAsync(Get($"/v1/queue-history?{query.TrimStart('&')}", TimeSpan.Zero), cancellationToken)
-                .ConfigureAwait(false);
-            return Read(body, FollowJsonContext.Default.QueueHistory).Hours;
-        }
-        catch (WiberApiException error) when (error.Code == "unknown_path")
-        {
-            throw NeedsUpgrade(error, "the history of queues");
-        }
+        byte[] body = await _sender.SendAsync(Get($"/v1/queue-history?{query.TrimStart('&')}", TimeSpan.Zero), cancellationToken)
+            .ConfigureAwait(false);
+        return Read(body, FollowJsonContext.Default.QueueHistory).Hours;
     }
 
     /// <summary>Like <see cref="FollowJobAsync"/>. The first page does not wait, and the last has the job's outcome.</summary>
@@ -111,14 +104,7 @@ public sealed partial class WiberClient
             $"jobs/lines?partition={job.Partition}&offset={job.Offset}&waitMs={FollowWait.TotalMilliseconds}{Pair("topic", job.Topic)}"
             + $"{Pair("topicNumber", job.TopicNumber?.ToString(CultureInfo.InvariantCulture))}{Pair("after", after)}");
         RequireQueues();
-        try
-        {
-            byte[] body = await _sender.SendAsync(Get($"{GroupPath(queue)}/{path}", FollowWait), cancellationToken).ConfigureAwait(false);
-            return Read(body, FollowJsonContext.Default.JobLinePage);
-        }
-        catch (WiberApiException error) when (error.Code == "unknown_path")
-        {
-            throw NeedsUpgrade(error, "following jobs");
-        }
+        byte[] body = await _sender.SendAsync(Get($"{GroupPath(queue)}/{path}", FollowWait), cancellationToken).ConfigureAwait(false);
+        return Read(body, FollowJsonContext.Default.JobLinePage);
     }
 }

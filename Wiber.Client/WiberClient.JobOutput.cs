@@ -60,7 +60,7 @@ public sealed partial class WiberClient
             : null;
     }
 
-    /// <summary>During an upgrade, an older node rejects newer fields, but accepts a single output without them.</summary>
+    /// <summary>A node of 0.8.0 rejects <see cref="JobOutput.StandardError"/>, so during an upgrade a record is resent without it.</summary>
     internal async Task<LeaseResponse> StoreOutputsAsync(
         string queue, string member, LeaseRequest request, JobOutput[] outputs, CancellationToken cancellationToken)
     {
@@ -69,25 +69,17 @@ public sealed partial class WiberClient
             return await LeaseAsync(queue, member, request with { Outputs = outputs }, cancellationToken: cancellationToken)
                 .ConfigureAwait(false);
         }
-        catch (WiberApiException error) when (error.IsOfRequestItself && outputs is [{ Attempt.Failed: false } only])
+        catch (WiberApiException error) when (error.IsOfRequestItself && outputs is [{ StandardError: not null } only])
         {
-            var plain = new JobOutput { Job = only.Job, Payload = only.Payload, ContentType = only.ContentType, Truncated = only.Truncated };
-            return await StoreOutputAsync(queue, member, request with { Output = plain }, cancellationToken)
-                .ConfigureAwait(false);
-        }
-    }
-
-    private async Task<LeaseResponse> StoreOutputAsync(
-        string queue, string member, LeaseRequest request, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await LeaseAsync(queue, member, request, cancellationToken: cancellationToken).ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.IsOfRequestItself)
-        {
-            await ThrowIfOlderAsync(JobOutputVersion, "keeping the output of jobs", error, cancellationToken).ConfigureAwait(false);
-            throw;
+            var plain = new JobOutput
+            {
+                Job = only.Job,
+                Payload = only.Payload,
+                ContentType = only.ContentType,
+                Truncated = only.Truncated,
+                Attempt = only.Attempt,
+            };
+            return await StoreOutputsAsync(queue, member, request, [plain], cancellationToken).ConfigureAwait(false);
         }
     }
 }

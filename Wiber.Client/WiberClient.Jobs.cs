@@ -61,17 +61,8 @@ public sealed partial class WiberClient
         string queue, JobFilter filter, string? after = null, int limit = 100, CancellationToken cancellationToken = default)
     {
         string query = limit.ToString(CultureInfo.InvariantCulture) + ToQuery(filter) + Pair("after", after);
-        try
-        {
-            return await SendToQueueAsync(HttpMethod.Get, queue, $"jobs?limit={query}", [], WiberJsonContext.Default.JobPage, cancellationToken)
-                .ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.IsOfRequestItself
-            && (filter.Run is not null || (filter.Since ?? filter.Until) is not null))
-        {
-            await ThrowIfOlderAsync(JobRecordsVersion, "selecting jobs by time or run", error, cancellationToken).ConfigureAwait(false);
-            throw;
-        }
+        return await SendToQueueAsync(HttpMethod.Get, queue, $"jobs?limit={query}", [], WiberJsonContext.Default.JobPage, cancellationToken)
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -364,10 +355,6 @@ public sealed partial class WiberClient
                 ? request with { Timeout = request.Timeout + wait, AttemptTimeout = request.AttemptTimeout + wait, Wait = wait }
                 : request with { Limit = _jobLimit };
             return Read(await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false), type);
-        }
-        catch (WiberApiException error) when (error.Code == "unknown_path")
-        {
-            throw NeedsUpgrade(error, "managing jobs");
         }
         catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup)
         {

@@ -13,11 +13,6 @@ namespace Wiber.Client;
 
 public sealed partial class WiberClient
 {
-    /// <summary>How long only JSON is sent after a node of an earlier release has rejected encoded messages.</summary>
-    private const int JsonOnlyMs = 60_000;
-
-    private long _jsonOnlyUntil;
-
     /// <summary>
     /// Publishes messages in one request, and completes when all are acknowledged. Each partition stores its messages atomically
     /// and in order. Retries within the call never create duplicates; across calls, the rules for a single message apply.
@@ -66,7 +61,6 @@ public sealed partial class WiberClient
         MessageBatchWriter batch = TakeBatchWriter();
         bool isEncoded = _options.Kafka is null
             && queue is not { HasParent: true }
-            && _options.Time.NowMs() >= Volatile.Read(ref _jsonOnlyUntil)
             && EncodedBody.TryEncode(topic, messages, batch);
         long? expectedOffset = isEncoded ? null : FindExpectedOffset(messages);
         PublishBody body = isEncoded ? new PublishBody(batch.Frame(), BatchFrame.MediaType)
@@ -75,7 +69,10 @@ public sealed partial class WiberClient
         IReadOnlyList<PublishAnswer> answers = await SendNumberedAsync(
             messages,
             partition,
-            identity => ToMessages(topic, acks, queue, identity, body, expectedOffset) with { Fallback = isEncoded ? UseJson : null },
+            identity => ToMessages(topic, acks, queue, identity, body, expectedOffset) with
+            {
+                JsonBody = isEncoded && queue is not null ? ToJson : null,
+            },
             answer => ReadAnswers(answer.Answer, topic, messages, isEncoded ? body : null),
             cancellationToken).ConfigureAwait(false);
         ReturnBatchWriter(batch);
@@ -83,13 +80,8 @@ public sealed partial class WiberClient
         // The conflicts of children are reported after all of their requests.
         return queue is not { HasParent: true } && IdConflicts.FindError(messages, answers) is { } conflict ? throw conflict : answers;
 
-        PublishBody UseJson()
+        PublishBody ToJson()
         {
-            if (queue is null)
-            {
-                Volatile.Write(ref _jsonOnlyUntil, _options.Time.NowMs() + JsonOnlyMs);
-            }
-
             isEncoded = false;
             return PublishBody.Of(messages);
         }
@@ -99,10 +91,7 @@ public sealed partial class WiberClient
         string topic, Acks? acks, QueueRoute? queue, PublishIdentity identity, PublishBody body, long? expectedOffset) => new()
     {
         Method = HttpMethod.Post,
-        PathAndQuery = queue?.Use(identity) ?? $"{TopicPath(topic)}/messages{Query(acks, identity.Partition, expectedOffset)}",
-
-        // An encoded batch names its topic, and a queue that was declared after its workers can have a topic of another name.
-        FallbackCode = queue is null ? null : "invalid_message",
+        PathAndQuery = queue?.PathOf(identity.Partition) ?? $"{TopicPath(topic)}/messages{Query(acks, identity.Partition, expectedOffset)}",
         Body = body.Bytes,
         ContentType = body.ContentType,
         Identity = identity,

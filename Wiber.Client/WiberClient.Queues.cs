@@ -77,31 +77,10 @@ public sealed partial class WiberClient
         }
     }
 
-    private async Task<GroupAssignment> JoinQueueAsync(Func<Task<GroupAssignment>> send, CancellationToken cancellationToken)
-    {
-        RequireQueues();
-        try
-        {
-            return await send().ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.IsOfRequestItself)
-        {
-            await ThrowIfOlderAsync(QueuesVersion, "queue mode", error, cancellationToken).ConfigureAwait(false);
-            throw;
-        }
-    }
-
     private async Task<GroupDescription> SetPausedAsync(string path, CancellationToken cancellationToken)
     {
-        try
-        {
-            ApiRequest request = Change(HttpMethod.Post, path, default);
-            byte[] body = await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false);
-            return Read(body, WiberJsonContext.Default.GroupDescription);
-        }
-        catch (WiberApiException error) when (error.Code == "unknown_path")
-        {
-            throw NeedsUpgrade(error, "pausing a group");
-        }
+        ApiRequest request = Change(HttpMethod.Post, path, default);
+        byte[] body = await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false);
+        return Read(body, WiberJsonContext.Default.GroupDescription);
     }
 }

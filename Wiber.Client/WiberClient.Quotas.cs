@@ -57,11 +57,6 @@ public sealed partial class WiberClient
         {
             throw NotOfThisApi(error);
         }
-        catch (WiberApiException error) when (error.Code == "unknown_path")
-        {
-            throw new WiberApiException(
-                error.Code, error.Status, "a node runs an older release without quotas; upgrade all nodes, then retry", error);
-        }
     }
 }
 

@@ -78,7 +78,6 @@ public sealed partial class WiberClient
         TimestampOrder? order = null,
         CancellationToken cancellationToken = default)
     {
-        // An older bridge would ignore the parameter.
         if (filter is { Current: true } && _options.Kafka is not null)
         {
             throw new WiberApiException(
@@ -274,8 +273,7 @@ public sealed partial class WiberClient
     }
 
     /// <summary>
-    /// Reads the answer to <see cref="FetchAsync"/>. Older nodes answer in JSON, and all of them where messages are in the order of
-    /// timestamps.
+    /// Reads the answer to <see cref="FetchAsync"/>. Messages in timestamp order arrive as JSON.
     /// </summary>
     /// <exception cref="WiberApiException">It is damaged.</exception>
     internal static FetchAnswer ReadMessages(string topic, ReadOnlySpan<byte> answer)
@@ -330,7 +328,7 @@ public sealed partial class WiberClient
     private Task<Attempt> ExchangePageAsync(ApiRequest request, ReadBarrier? barrier, CancellationToken cancellationToken) =>
         barrier?.ExchangeAsync(_sender, request, cancellationToken) ?? _sender.ExchangeAsync(request, cancellationToken);
 
-    /// <summary>The default is sent too, because that of older nodes is local.</summary>
+    /// <summary>The default is sent too, because that of 0.8.0 is local.</summary>
     private static string Query(ReadConsistency consistency) => consistency switch
     {
         ReadConsistency.Local => "&consistency=local",

@@ -1,4 +1,3 @@
-using System.Net;
 using Wiber.Client.Api;
 
 namespace Wiber.Client;
@@ -8,19 +7,8 @@ public sealed partial class WiberClient
     /// <summary>Asks all nodes to reclaim space, and returns the log index of the request.</summary>
     internal async Task<long> RequestReclaimAsync(CancellationToken cancellationToken)
     {
-        try
-        {
-            byte[] body = await _sender.SendAsync(Change(HttpMethod.Post, "/v1/reclaim", default), cancellationToken)
-                .ConfigureAwait(false);
-            return Read(body, WiberJsonContext.Default.ReclaimResponse).Index;
-        }
-        catch (WiberApiException error) when (error is { Code: "unknown_path", Status: (int)HttpStatusCode.NotFound })
-        {
-            throw new WiberApiException(
-                error.Code,
-                error.Status,
-                "a node runs an older release that cannot reclaim disk space; upgrade all nodes, then retry",
-                error);
-        }
+        byte[] body = await _sender.SendAsync(Change(HttpMethod.Post, "/v1/reclaim", default), cancellationToken)
+            .ConfigureAwait(false);
+        return Read(body, WiberJsonContext.Default.ReclaimResponse).Index;
     }
 }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net;
 using System.Text.Json;
 using Wiber.Client.Api;
 
@@ -21,20 +20,9 @@ public sealed partial class WiberClient
     /// <summary>Rewinds timestamps to cluster time, and returns how far they were ahead.</summary>
     internal async Task<TimeSpan> RewindTimestampsAsync(CancellationToken cancellationToken)
     {
-        try
-        {
-            byte[] body = await _sender.SendAsync(Change(HttpMethod.Post, "/v1/time/rewind", default), cancellationToken)
-                .ConfigureAwait(false);
-            using var response = JsonDocument.Parse(body);
-            return FromMicroseconds(response.RootElement.GetProperty("rewoundUs"u8).GetInt64());
-        }
-        catch (WiberApiException error) when (error is { Code: "unknown_path", Status: (int)HttpStatusCode.NotFound })
-        {
-            throw new WiberApiException(
-                error.Code,
-                error.Status,
-                "a node runs an older release that cannot rewind timestamps; upgrade all nodes, then retry",
-                error);
-        }
+        byte[] body = await _sender.SendAsync(Change(HttpMethod.Post, "/v1/time/rewind", default), cancellationToken)
+            .ConfigureAwait(false);
+        using var response = JsonDocument.Parse(body);
+        return FromMicroseconds(response.RootElement.GetProperty("rewoundUs"u8).GetInt64());
     }
 }

@@ -64,17 +64,10 @@ public sealed partial class WiberClient
         RequireQueues();
         string path = "/v1/jobs?limit=" + limit.ToString(CultureInfo.InvariantCulture)
             + Pair("run", run) + Pair("state", state) + Pair("after", after);
-        try
-        {
-            ApiRequest request = Change(HttpMethod.Get, path, default) with { Limit = _jobLimit };
-            JobPage page =
-                Read(await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false), WiberJsonContext.Default.JobPage);
-            return page.Run is null ? throw NotOfThisApi(null) : page;
-        }
-        catch (WiberApiException error) when (error.Code == "unknown_path")
-        {
-            throw NeedsUpgrade(error, "runs");
-        }
+        ApiRequest request = Change(HttpMethod.Get, path, default) with { Limit = _jobLimit };
+        JobPage page =
+            Read(await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false), WiberJsonContext.Default.JobPage);
+        return page.Run is null ? throw NotOfThisApi(null) : page;
     }
 
     internal async Task<IReadOnlyList<JobHandle>> StartInRunAsync(

@@ -60,7 +60,7 @@ public sealed partial class WiberClient
             json.WriteEndObject();
         }
 
-        return PutScheduleAsync(SchedulePath(name), body.WrittenMemory, cron, options, cancellationToken);
+        return ChangeScheduleAsync(HttpMethod.Put, SchedulePath(name), body.WrittenMemory, cancellationToken);
     }
 
     /// <summary>Pauses a schedule. It publishes no occurrence after the call has returned.</summary>
@@ -106,25 +106,6 @@ public sealed partial class WiberClient
 
     private static string SchedulePath(string name) => "/v1/schedules/" + PathSegment(name, "schedule");
 
-    private async Task<Schedule> PutScheduleAsync(
-        string path, ReadOnlyMemory<byte> body, string cron, ScheduleOptions options, CancellationToken token)
-    {
-        try
-        {
-            return await ChangeScheduleAsync(HttpMethod.Put, path, body, token).ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.Code == "invalid_argument" && cron.StartsWith("@every ", StringComparison.Ordinal))
-        {
-            await ThrowIfOlderAsync(StartLimitsVersion, "intervals", error, token).ConfigureAwait(false);
-            throw;
-        }
-        catch (WiberApiException error) when (options.SkipIfUnfinished && error.Code == "invalid_argument")
-        {
-            await ThrowIfOlderAsync(SkipIfUnfinishedVersion, "skipping occurrences", error, token).ConfigureAwait(false);
-            throw;
-        }
-    }
-
     private Task<Schedule> ChangeScheduleAsync(HttpMethod method, string path, ReadOnlyMemory<byte> body, CancellationToken cancellationToken) =>
         CallSchedulesAsync(Change(method, path, body), json => new Schedule(json), cancellationToken);
 
@@ -134,11 +115,6 @@ public sealed partial class WiberClient
         {
             byte[] body = await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false);
             return read(JsonSerializer.Deserialize(body, WiberJsonContext.Default.JsonElement));
-        }
-        catch (WiberApiException error) when (error.Code == "unknown_path")
-        {
-            throw new WiberApiException(
-                error.Code, error.Status, "a node runs an older release without schedules; upgrade all nodes, then retry", error);
         }
         catch (Exception error) when (error is JsonException or KeyNotFoundException)
         {

@@ -19,8 +19,6 @@ public sealed partial class WiberClient
     /// <summary>How long the first status waits to learn which members are reachable directly.</summary>
     private const int FirstVerificationMs = 250;
 
-    private const int MisroutedAttemptsMax = 8;
-
     /// <summary>The error code of a running node that cannot report its status, such as one with corrupt data.</summary>
     private const string NotReady = "not_ready";
 
@@ -72,6 +70,10 @@ public sealed partial class WiberClient
         return AskOneAsync(node, request, WiberJsonContext.Default.NodeStatus, cancellationToken);
     }
 
+    /// <summary>Gets the status of any node, with the failover and the timeout of an ordinary call.</summary>
+    internal async Task<NodeStatus> GetAnyStatusAsync(CancellationToken cancellationToken) => Read(
+        await _sender.SendAsync(Get("/v1/status", TimeSpan.Zero), cancellationToken).ConfigureAwait(false), WiberJsonContext.Default.NodeStatus);
+
     /// <summary>Makes a node reread its cluster.toml and apply the settings that do not require a restart.</summary>
     /// <param name="node">The base address of the node's client API.</param>
     /// <param name="cancellationToken">The token to cancel the operation. The node might still reload.</param>
@@ -109,11 +111,7 @@ public sealed partial class WiberClient
     /// </summary>
     /// <returns>The cluster status. A node that does not respond in time is included with the information available.</returns>
     public async Task<ClusterStatus> GetClusterStatusAsync(CancellationToken cancellationToken = default) =>
-        (await SurveyAsync(cancellationToken).ConfigureAwait(false)).Status;
-
-    /// <summary>The health check of Hosting 0.5.0 calls this overload.</summary>
-    internal Task<(ClusterStatus Status, NodeStatus[] Responses)> SurveyAsync(CancellationToken cancellationToken) =>
-        SurveyAsync(skipsDisconnected: false, cancellationToken);
+        (await SurveyAsync(skipsDisconnected: false, cancellationToken).ConfigureAwait(false)).Status;
 
     /// <summary>Returns the result of <see cref="GetClusterStatusAsync"/>, and the response of each node.</summary>
     internal async Task<(ClusterStatus Status, NodeStatus[] Responses)> SurveyAsync(
@@ -142,7 +140,7 @@ public sealed partial class WiberClient
         var status = new ClusterStatus
         {
             Cluster = _config?.Name ?? all.FirstOrDefault()?.Cluster,
-            Leader = leader?.Node ?? FindReportedLeader(all),
+            Leader = leader?.Node,
             Term = leader?.Term ?? (all.Length == 0 ? null : all.Max(answer => answer.Term)),
             Kafka = _config is null ? null : KafkaAddress.BootstrapOf(_config.Nodes),
             Nodes = answers.Select((answer, i) => Describe(_nodes[i], _config?.Nodes[i], answer, elsewhere))
@@ -260,12 +258,6 @@ public sealed partial class WiberClient
     private string? FindEntry(ClusterNodeStatus node) =>
         node.Role is not null && FindRoute(new Uri(node.Url)) is { IsIndirect: true } route ? NodeAddress.Format(route.Address) : null;
 
-    /// <summary>Nodes of older releases cannot forward a status request, so a follower's report of its leader has to do.</summary>
-    private string? FindReportedLeader(NodeStatus[] answers) => View is not null || _config is { Addresses: null }
-        ? null
-        : answers.FirstOrDefault(answer => answer.Leader is { } leader && ClusterLinks.IsConnected(answer, leader)
-            && answers.All(each => each.Node != leader))?.Leader;
-
     /// <summary>Queries a member again if its address led to another member, or failed although its peers are connected to it.</summary>
     private async Task<NodeStatus?> AskThroughOthersAsync(
         Uri node, NodeStatus? answer, NodeStatus?[] peers, Survey survey, CancellationToken cancellationToken)
@@ -286,17 +278,7 @@ public sealed partial class WiberClient
             _sender.Policy.Run(policy => policy.Links[node].NoteReachedByPeers());
         }
 
-        // A load balancer may pick a node of an older release, which responds for itself instead of forwarding the request.
-        for (int attempt = 0; attempt < MisroutedAttemptsMax; attempt++)
-        {
-            answer = await AskAsync(node, survey, cancellationToken).ConfigureAwait(false);
-            if (answer is null || answer.Node == id)
-            {
-                break;
-            }
-        }
-
-        return answer;
+        return await AskAsync(node, survey, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -494,9 +476,7 @@ public sealed partial class WiberClient
     /// <summary>Gets the clients that are connected to one node.</summary>
     /// <param name="node">The base address of the node's client API.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
-    /// <exception cref="WiberApiException">
-    /// The node did not respond in time, or runs an older release and returned <c>unknown_path</c>.
-    /// </exception>
+    /// <exception cref="WiberApiException">The node did not respond in time.</exception>
     public Task<ClientList> GetClientsAsync(Uri node, CancellationToken cancellationToken = default) => AskOneAsync(
         node,
         Get("/v1/clients", TimeSpan.Zero) with { AttemptTimeout = _options.StatusTimeout },

@@ -75,20 +75,9 @@ public sealed partial class WiberClient
         Headers = (consistency ?? _options.MetadataConsistency) == ReadConsistency.Local ? ReadBarrier.LocalHeaders : null,
     };
 
-    private async Task<TopicDescription> ChangeTopicAsync<T>(
-        HttpMethod method, string path, T body, JsonTypeInfo<T> type, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await ChangeAsync(method, path, body, type, WiberJsonContext.Default.TopicDescription, cancellationToken)
-                .ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.IsOfRequestItself && body is TopicSettings { DeleteFinished: not null })
-        {
-            await ThrowIfOlderAsync(DeleteFinishedVersion, "deleteFinished", error, cancellationToken).ConfigureAwait(false);
-            throw;
-        }
-    }
+    private Task<TopicDescription> ChangeTopicAsync<T>(
+        HttpMethod method, string path, T body, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
+        ChangeAsync(method, path, body, type, WiberJsonContext.Default.TopicDescription, cancellationToken);
 
     /// <summary>Deletes what may be gone already, if an attempt that had no answer did it.</summary>
     private async Task DeleteAsync(string path, string goneCode, CancellationToken cancellationToken) => await _sender.SendAsync(

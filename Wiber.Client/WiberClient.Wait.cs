@@ -8,8 +8,6 @@ namespace Wiber.Client;
 
 public sealed partial class WiberClient : IWaitRoute
 {
-    private static readonly Version LastReleaseWithoutWait = new(0, 4, 0);
-
     /// <summary>A longer wait is sent unchanged, so that the node rejects it.</summary>
     private static readonly TimeSpan LongPollMax = TimeSpan.FromMinutes(1);
 
@@ -57,15 +55,6 @@ public sealed partial class WiberClient : IWaitRoute
 
     private ApiRequest GetPage(string pathAndQuery, TimeSpan wait, bool isPooled) =>
         isPooled && wait == TimeSpan.Zero ? Get(pathAndQuery, wait) with { Limit = FetchPool.Connections } : Get(pathAndQuery, wait);
-
-    async Task<bool> IWaitRoute.IsSupportedAsync()
-    {
-        NodeStatus status = await GetAnyStatusAsync(CancellationToken.None).ConfigureAwait(false);
-
-        // A node that is hosted in another program reports an empty version.
-        return status.Version is { } text
-            && (!Version.TryParse(text, out Version? version) || version > LastReleaseWithoutWait);
-    }
 
     async Task<WaitResponse> IWaitRoute.WaitAsync(WaitRequest reads, TimeSpan wait)
     {

@@ -124,7 +124,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
     /// </summary>
     public ulong ProducerId => _window.ProducerId;
 
-    /// <summary>The cluster as its nodes last described it; null before the first response, and with nodes of older releases.</summary>
+    /// <summary>The cluster as its nodes last described it; null before the first response.</summary>
     internal ClusterView? View => WithLinks(links => links.View);
 
     /// <summary>When a request of this client last advanced, in <see cref="Clocks.NowMs"/> milliseconds.</summary>

@@ -14,7 +14,7 @@ internal sealed record WaitRequest(WaitedRead[]? Reads, string? Id)
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record WaitedRead(string Topic, int? Partition, string? Cursor = null, string? CorrelationId = null)
 {
-    /// <summary>The filter parameters of the read's fetch, as a query string. Nodes of 0.5.0 reject the field.</summary>
+    /// <summary>The filter parameters of the read's fetch, as a query string.</summary>
     public string? Filter { get; init; }
 }
 
@@ -23,9 +23,7 @@ internal sealed record WaitedRead(string Topic, int? Partition, string? Cursor =
 /// <param name="RepliesCursor">The position before which the other reads have no reply; null if the node has scanned nothing.</param>
 internal sealed record WaitResponse([property: JsonRequired] int[] Ready, string? RepliesCursor)
 {
-    /// <summary>
-    /// By topic, the position before which the other reads with a filter have no match. Null if the node supports no filters.
-    /// </summary>
+    /// <summary>By topic, the position before which the other reads with a filter have no match.</summary>
     public Dictionary<string, string>? Cursors { get; init; }
 }
 

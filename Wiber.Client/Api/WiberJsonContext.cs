@@ -81,8 +81,7 @@ public static class WiberHeaders
 
     /// <summary>
     /// On a publish request, how many milliseconds a node without a leader may wait for one before failing, up to the maximum
-    /// election timeout. Without it, the node does not wait. On a long poll, it tells an older node that the client retries while
-    /// there is no leader.
+    /// election timeout. Without it, the node does not wait.
     /// </summary>
     public const string LeaderWait = "Wiber-Leader-Wait-Ms";
 

@@ -72,7 +72,7 @@ public static class ClusterAddresses
         IEnumerable<NodeConfig> members = (responses.MaxBy(each => each.Status.CommitIndex).Status.Members ?? [])
             .Select(member => ToNode(member, addresses));
 
-        // Clients reach an advertised address through the specified ones. With older nodes, the address that worked must replace it.
+        // Clients reach an advertised address through the specified ones. Without a view of the cluster, they use the one that worked.
         IEnumerable<NodeConfig> responders = responses.Select(each =>
             ToNode(each.Status.Node, each.Address.IdnHost, each.Address.Port, [each.Address]) with { PathPrefix = each.Address.AbsolutePath });
         IEnumerable<NodeConfig> nodes = client.View is null ? responders.Concat(members) : members.Concat(responders);

@@ -286,20 +286,8 @@ internal sealed class MemberRequests(WiberClient client, string group, GroupCons
         client.HeartbeatAsync(Group, Member, heartbeat, wait, cancellationToken);
 
     /// <exception cref="WiberApiException">Refused as a whole, or not confirmed in time.</exception>
-    public async Task<CommitAnswer> CommitAsync(long joinedAt, CommitOffset[] offsets, CancellationToken cancellationToken)
-    {
-        try
-        {
-            var commit = new GroupCommit { Member = Member, JoinedAt = joinedAt, Offsets = offsets };
-            return await client.CommitAsync(Group, commit, cancellationToken).ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.Code == "invalid_argument" && offsets.Any(each => each.StartOffset is not null))
-        {
-            // Nodes of 0.4.0 and earlier reject the field.
-            return await CommitAsync(joinedAt, [.. offsets.Select(each => each with { StartOffset = null })], cancellationToken)
-                .ConfigureAwait(false);
-        }
-    }
+    public Task<CommitAnswer> CommitAsync(long joinedAt, CommitOffset[] offsets, CancellationToken cancellationToken) =>
+        client.CommitAsync(Group, new GroupCommit { Member = Member, JoinedAt = joinedAt, Offsets = offsets }, cancellationToken);
 
     /// <exception cref="WiberApiException">Refused, or not confirmed in time.</exception>
     public Task<AttemptAnswer> CountAttemptAsync(GroupAttempt attempt, CancellationToken cancellationToken) =>

@@ -33,10 +33,8 @@ internal sealed class ClusterMargin
     /// <summary>The usable voters that are healthy and have all messages.</summary>
     public NodeStatus[] Copies { get; }
 
-    /// <summary>The number of usable voters that count themselves. For a node of 0.6.0, it is a copy with disk space.</summary>
-    public int WithSpace => Usable.Count(node => !AwaitsLeader(node)
-        && (node.CountsAsMargin
-            ?? (Copies.Contains(node) && (node.Disk is not { } disk || disk.FreeBytes >= disk.ReserveBytes))));
+    /// <summary>The number of usable voters that count themselves.</summary>
+    public int WithSpace => Usable.Count(node => !AwaitsLeader(node) && node.CountsAsMargin != false);
 
     /// <summary>How many voters may fail before the quorum is lost; negative if that many are missing.</summary>
     public int QuorumSpare => Math.Min(Usable.Length - Majority, Math.Max(0, _cluster.Links.CountTolerableFailures(Usable, Majority)));

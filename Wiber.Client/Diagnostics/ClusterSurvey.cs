@@ -11,10 +11,7 @@ internal sealed class ClusterSurvey
     public ClusterSurvey(ClusterStatus status, IReadOnlyList<NodeStatus> responses)
     {
         NodeStatus? leader = responses.Where(node => node.Role == "leader").MaxBy(node => node.Term);
-
-        // Through a proxy, only the followers of an older release may report their leader.
-        bool isSecondHand = !status.Nodes.Any(node => node.Role == "leader");
-        Status = leader is null && isSecondHand ? status : status with { Leader = leader?.Node, Term = leader?.Term };
+        Status = leader is null && status.Leader is null ? status : status with { Leader = leader?.Node, Term = leader?.Term };
         Responses = responses;
         Members = responses.Where(node => node.Members is { Count: > 0 }).MaxBy(node => node.CommitIndex)?.Members ?? [];
         Links = new ClusterLinks(status, responses, Members);

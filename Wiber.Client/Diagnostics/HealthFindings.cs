@@ -80,6 +80,5 @@ internal static class HealthFindings
         "no majority agrees with the node's state; retention is paused",
         $"Start all nodes, so that a majority can decide. {advice.KeepEvidence}");
 
-    /// <summary>An older node reports only a full disk.</summary>
-    private static string VerdictOf(NodeStatus node) => node.Health ?? (node.DiskFull is true ? "disk_full" : "ok");
+    private static string VerdictOf(NodeStatus node) => node.Health ?? "ok";
 }

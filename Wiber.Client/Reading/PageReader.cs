@@ -118,7 +118,7 @@ internal sealed class PageReader : IAsyncDisposable
     }
 }
 
-/// <summary>The start and the limits of a page. Nodes of older releases and the Kafka bridge ignore the limit of bytes.</summary>
+/// <summary>The start and the limits of a page. The Kafka bridge ignores the limit of bytes.</summary>
 internal readonly record struct PageRequest(FetchStart Start, int Limit, int? BytesMax = null, TimeSpan Wait = default)
 {
     /// <summary>The <c>sent-back</c> parameter. Without it, a read of one partition returns every copy that was sent back.</summary>

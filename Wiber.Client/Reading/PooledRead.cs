@@ -110,7 +110,7 @@ internal sealed class PooledRead(FetchPool pool, WaitedRead read)
 
         FetchAnswer page = await pool.FetchInTurnAsync(() => fetch(TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
 
-        // A reply in an open transaction is reported as ready until the transaction ends. A node of 0.5.0 evaluates no filter.
+        // A reply or a filter's match in an open transaction is reported as ready until the transaction ends.
         if (end is not null && page is { Messages.Count: 0, Complete: not false }
             && (end.CorrelationId is null ? end.Filter is not null : page.Cursor == end.Cursor))
         {

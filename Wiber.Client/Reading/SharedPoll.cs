@@ -15,7 +15,7 @@ internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
 {
     public const int PollsMax = 2;
 
-    /// <summary>How long the result for an older node is reused before the version is checked again.</summary>
+    /// <summary>How long reads use their own long polls after a proxy has not passed the route.</summary>
     public const int UnsupportedMs = 60_000;
 
     /// <summary>The node accepts a body of 1 MiB.</summary>
@@ -37,8 +37,6 @@ internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
     private long _nextPollMs;
     private long _lastSuccess;
     private long _unsupportedUntilMs;
-    private volatile bool _isSupported;
-    private volatile bool _sendsFilters = true;
 
     /// <summary>The timestamp of the last successful poll.</summary>
     public long LastSuccess => Volatile.Read(ref _lastSuccess);
@@ -55,8 +53,8 @@ internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
     }
 
     /// <summary>
-    /// Completes when a read is worth a fetch, or with the first successful poll after the timeout. Returns false if the cluster does not
-    /// support the shared poll.
+    /// Completes when a read is worth a fetch, or with the first successful poll after the timeout. Returns false if a proxy does not
+    /// pass the shared poll.
     /// </summary>
     /// <exception cref="WiberApiException">The poll failed, as a long poll of this read would have.</exception>
     public async Task<bool> TryWaitAsync(WaitedRead read, TimeSpan timeout, CancellationToken cancellationToken)
@@ -157,18 +155,10 @@ internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
     {
         try
         {
-            if (!_isSupported && !await route.IsSupportedAsync().ConfigureAwait(false))
-            {
-                return false;
-            }
-
-            _isSupported = true;
             double waitMs = Math.Clamp(waiters.Min(each => each.UntilMs) - time.NowMs(), WaitMin.TotalMilliseconds, WaitMax.TotalMilliseconds);
-            bool hasFilters = _sendsFilters;
-            WaitedRead[] reads = Array.ConvertAll(waiters, each => hasFilters ? each.Read : each.Read with { Filter = null });
+            WaitedRead[] reads = Array.ConvertAll(waiters, each => each.Read);
             WaitResponse response =
                 await route.WaitAsync(new(reads, _id), TimeSpan.FromMilliseconds(waitMs)).ConfigureAwait(false);
-            _sendsFilters = response.Cursors is not null;
             Complete(waiters, response);
             return true;
         }
@@ -178,14 +168,12 @@ internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
         }
         catch (WiberApiException error) when (!error.IsTransient && error.Code != WiberErrorCodes.QuotaExceeded)
         {
-            // A node of 0.5.0 rejects filters. The next response shows whether that was the cause.
-            _sendsFilters &= !error.IsOfRequestItself;
             ReleaseAfterRejection(waiters);
             return true;
         }
     }
 
-    /// <summary>An older node in a mixed cluster has responded, or a proxy that does not pass the route.</summary>
+    /// <summary>A proxy does not pass the route.</summary>
     private static bool IsMissingRoute(WiberApiException error) => error.Code == WiberErrorCodes.InvalidAnswer
         || (HttpStatusCode?)error.Status is HttpStatusCode.NotFound or HttpStatusCode.MethodNotAllowed;
 
@@ -236,7 +224,6 @@ internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
     {
         lock (_waiters)
         {
-            _isSupported = false;
             _unsupportedUntilMs = time.NowMs() + UnsupportedMs;
             foreach (Waiter waiter in _waiters.ToArray().Where(Remove))
             {
@@ -260,11 +247,8 @@ internal sealed class SharedPoll(IWaitRoute route, TimeProvider time)
     }
 }
 
-/// <summary>The requests of a <see cref="SharedPoll"/>.</summary>
+/// <summary>The request of a <see cref="SharedPoll"/>.</summary>
 internal interface IWaitRoute
 {
-    /// <summary>Whether the version of the responding node has the route.</summary>
-    public Task<bool> IsSupportedAsync();
-
     public Task<WaitResponse> WaitAsync(WaitRequest reads, TimeSpan wait);
 }

@@ -30,12 +30,10 @@ internal sealed record ApiRequest
     public string? ContentType { get; init; }
 
     /// <summary>
-    /// Creates the body for a node that does not support <see cref="ContentType"/>; null if there is no other form.
+    /// Creates the JSON form of encoded jobs, or is null. An encoded batch names its topic, which the node rejects if the queue reads a
+    /// topic of another name.
     /// </summary>
-    public Func<PublishBody>? Fallback { get; init; }
-
-    /// <summary>A further rejection that <see cref="Fallback"/> can avoid, or null.</summary>
-    public string? FallbackCode { get; init; }
+    public Func<PublishBody>? JsonBody { get; init; }
 
     /// <summary>What came of it already at a node, without a request of its own; null if nothing was tried.</summary>
     public (Uri Node, Attempt Attempt)? First { get; init; }

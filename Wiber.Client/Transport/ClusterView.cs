@@ -49,9 +49,6 @@ internal static class RouteHeaders
     /// <summary>The value of <see cref="ClusterId"/> until the sender knows the id.</summary>
     public const string UnknownId = "unknown";
 
-    /// <summary>
-    /// The value of <see cref="Node"/> that requests forwarding to the leader. Older nodes ignore it and redirect, which is the only
-    /// way in which they reveal the leader.
-    /// </summary>
+    /// <summary>The value of <see cref="Node"/> that requests forwarding to the leader.</summary>
     public const string AnyNode = "*";
 }

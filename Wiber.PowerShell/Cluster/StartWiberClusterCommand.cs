@@ -62,7 +62,6 @@ public sealed class StartWiberClusterCommand : ClusterCommand
     /// </summary>
     [Parameter]
     [ValidateRange(1, ClusterConfig.NodesMax)]
-    [Alias("N")] // -NewCluster would make this abbreviation ambiguous.
     public int? Nodes { get; set; }
 
     /// <summary>Creates a temporary cluster on free ports, which is removed when the session ends.</summary>
@@ -176,7 +175,7 @@ public sealed class StartWiberClusterCommand : ClusterCommand
             var readiness = new ReadinessWait(config, connection.Client, warnings.Add) { AllowsNewCluster = NewCluster };
             Await(token => readiness.RunAsync(nodes, token));
             warnings.ForEach(WriteWarning);
-            WarnIfUnwatched(watch);
+            Await(_ => watch);
         }
         finally
         {
@@ -223,19 +222,6 @@ public sealed class StartWiberClusterCommand : ClusterCommand
         foreach (ClusterNodeStatus node in status.Nodes.Where(status.WasRemoved))
         {
             WriteWarning($"{node.Id} was removed from the cluster; run Stop-WiberNode {node.Id}, then delete it from {Target}");
-        }
-    }
-
-    /// <summary>An older program of the nodes, which WIBER_NODE may name, starts them as well.</summary>
-    private void WarnIfUnwatched(Task watch)
-    {
-        try
-        {
-            Await(_ => watch);
-        }
-        catch (NotSupportedException error)
-        {
-            WriteWarning(error.Message);
         }
     }
 

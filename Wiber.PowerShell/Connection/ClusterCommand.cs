@@ -63,7 +63,6 @@ public abstract class ClusterCommand : WiberCommand
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
-    [Alias("T")] // -Timeout would make this abbreviation ambiguous.
     public SecureString? Token { get; set; }
 
     /// <summary>The cluster that is meant.</summary>

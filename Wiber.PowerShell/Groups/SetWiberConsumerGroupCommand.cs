@@ -41,26 +41,13 @@ public sealed class SetWiberConsumerGroupCommand : QueuePolicyCommand
 
     /// <summary>Returns the updated queues.</summary>
     [Parameter]
-    [Alias("P", "Pa")] // -Pause would make these abbreviations ambiguous.
     public SwitchParameter PassThru { get; set; }
-
-    /// <summary>
-    /// Specifies the timeout for a request to the cluster, including all retries, in seconds or as a duration such as 500ms or 2m.
-    /// If omitted, a request fails after 10 seconds without progress.
-    /// </summary>
-    [Parameter]
-    [DurationTransformation]
-    [ValidateDuration(100, 3_600_000)]
-    [ArgumentCompleter(typeof(WaitCompleter))]
-    [Alias("R", "Re")] // -Retention would make these abbreviations ambiguous.
-    public new object RequestTimeout { get => base.RequestTimeout; set => base.RequestTimeout = value; }
 
     /// <summary>Is rejected, because it does not limit a job. Use -TimeLimit or -RequestTimeout.</summary>
     [Parameter]
     [DurationTransformation]
     [ValidateRequestTimeout]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    [Alias("Ti", "Tim", "Time")] // -TimeLimit would make these abbreviations ambiguous.
     public new object? Timeout { get => base.Timeout; set => base.Timeout = value; }
 
     internal override void ProcessInput()

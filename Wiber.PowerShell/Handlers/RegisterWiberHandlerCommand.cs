@@ -174,7 +174,6 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [Parameter(ParameterSetName = GroupFile)]
     [FetchStartTransformation]
     [ArgumentCompleter(typeof(StartCompleter))]
-    [Alias("F")] // -FilePath would make this abbreviation ambiguous.
     public object From { get; set; } = FetchStart.Earliest;
 
     /// <summary>Specifies the number of failed attempts after which a message is dead-lettered. Default: unlimited.</summary>
@@ -229,7 +228,6 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [DurationTransformation]
     [ValidateDuration(0, 604_800_000)]
     [ArgumentCompleter(typeof(WaitCompleter))]
-    [Alias("Ti", "Tim", "Time")] // -Timeout would make these abbreviations ambiguous.
     public object? TimeLimit { get; set; }
 
     /// <summary>
@@ -297,7 +295,6 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     /// </summary>
     [Parameter]
     [ValidateNotNull]
-    [Alias("I", "In")] // -Isolated and -InProcess would make these abbreviations ambiguous.
     public ScriptBlock? InitializationScript { get; set; }
 
     /// <summary>
@@ -308,7 +305,6 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [Parameter(ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(ConfigCompleter))]
     [ValidateNotNullOrEmpty]
-    [Alias("C")] // -Culture would make this abbreviation ambiguous.
     public new string? Config { get => base.Config; set => base.Config = value; }
 
     /// <summary>

@@ -52,7 +52,6 @@ public sealed class GetWiberJobCommand : ClusterCommand
     /// <summary>Selects the jobs in these states. Default: the unfinished jobs.</summary>
     [Parameter(ParameterSetName = ByFilter)]
     [ValidateNotNullOrEmpty]
-    [Alias("S")] // -Search would make this abbreviation ambiguous.
     public WiberJobState[]? State { get; set; }
 
     /// <summary>Selects the jobs with this key.</summary>
@@ -83,7 +82,6 @@ public sealed class GetWiberJobCommand : ClusterCommand
     [InstantTransformation]
     [ArgumentCompleter(typeof(AgeCompleter))]
     [ValidateNotNull]
-    [Alias("B")] // -ByError would make this abbreviation ambiguous.
     public object? Before { get; set; }
 
     /// <summary>
@@ -126,17 +124,6 @@ public sealed class GetWiberJobCommand : ClusterCommand
     public string? Search { get; set; }
 
     /// <summary>
-    /// Specifies the timeout for a request to the cluster, including all retries, in seconds or as a duration such as 500ms or 2m.
-    /// If omitted, a request fails after 10 seconds without progress.
-    /// </summary>
-    [Parameter]
-    [DurationTransformation]
-    [ValidateDuration(100, 3_600_000)]
-    [ArgumentCompleter(typeof(WaitCompleter))]
-    [Alias("R")] // -Run would make this abbreviation ambiguous.
-    public new object RequestTimeout { get => base.RequestTimeout; set => base.RequestTimeout = value; }
-
-    /// <summary>
     /// Specifies the cluster's configuration file, or node addresses such as 'http://10.0.0.1:9101, http://10.0.0.2:9101'. Objects from
     /// this module have a Config property, so a piped object selects its own cluster. Default: the connected cluster, then WIBER_CONFIG,
     /// then cluster.toml in the current directory, then that of this machine's services.
@@ -144,7 +131,6 @@ public sealed class GetWiberJobCommand : ClusterCommand
     [Parameter(ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(ConfigCompleter))]
     [ValidateNotNullOrEmpty]
-    [Alias("C")] // -Cause would make this abbreviation ambiguous.
     public new string? Config { get => base.Config; set => base.Config = value; }
 
     /// <summary>Specifies the maximum number of jobs. Default: unlimited.</summary>

@@ -21,17 +21,6 @@ public abstract class RunCommand : JobCommand
     [RunTransformation]
     public string? Run { get; set; }
 
-    /// <summary>
-    /// Specifies the timeout for a request to the cluster, including all retries, in seconds or as a duration such as 500ms or
-    /// 2m. If omitted, a request fails after 10 seconds without progress.
-    /// </summary>
-    [Parameter]
-    [DurationTransformation]
-    [ValidateDuration(100, 3_600_000)]
-    [ArgumentCompleter(typeof(WaitCompleter))]
-    [Alias("R")] // -Run would make this abbreviation ambiguous.
-    public new object RequestTimeout { get => base.RequestTimeout; set => base.RequestTimeout = value; }
-
     internal override void ProcessInput()
     {
         if (Piped?.Current?.BaseObject is WiberJobCause cause && Operation is not null)

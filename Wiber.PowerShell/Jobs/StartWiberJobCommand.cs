@@ -78,7 +78,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
 
     /// <summary>Specifies the payload: an object, a number, a string or a byte array. Default: an empty string.</summary>
     [Parameter(Position = 1, ValueFromPipeline = true)]
-    [Alias("Payload", "P", "Pa")] // -Parent would make these abbreviations ambiguous.
+    [Alias("Payload")]
     public object? InputObject { get; set; } = "";
 
     /// <summary>
@@ -97,7 +97,6 @@ public sealed class StartWiberJobCommand : ClusterCommand
     /// <summary>Specifies the key, as a string or a script block. Jobs with the same key run one at a time, in order.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
-    [Alias("K", "Ke")] // -KeepFirst would make these abbreviations ambiguous.
     public object? Key { get; set; }
 
     /// <summary>Delays the job by up to 366 days. Specify a duration such as 90s, 10m or 7d, or a script block.</summary>
@@ -108,7 +107,6 @@ public sealed class StartWiberJobCommand : ClusterCommand
     /// <summary>Specifies when the job is due, as a timestamp or a script block such as { $_.Due }.</summary>
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
-    [Alias("A")] // -After would make this abbreviation ambiguous.
     public object? At { get; set; }
 
     /// <summary>

@@ -52,7 +52,6 @@ public sealed class InvokeWiberRequestCommand : AnswerCommand
 
     /// <summary>Specifies how long to wait for the reply, in seconds. -Timeout takes precedence.</summary>
     [Parameter]
-    [Alias("Ti", "Tim", "Time", "Timeo", "Timeou")] // -Timeout would make these abbreviations ambiguous.
     [ValidateRange(1, 3_600)]
     public int TimeoutSeconds { get; set; } = 10;
 

@@ -136,7 +136,6 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     /// </summary>
     [Parameter]
     [ArgumentCompleter(typeof(KeyCompleter))]
-    [Alias("K", "Ke")] // -KeepFirst would make these abbreviations ambiguous.
     public object? Key { get; set; }
 
     /// <summary>

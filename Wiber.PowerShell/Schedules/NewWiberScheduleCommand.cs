@@ -81,13 +81,6 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     [ValidateNotNullOrEmpty]
     public string? TimeZone { get; set; }
 
-    /// <summary>The abbreviations of -TimeZone that -Timeout would make ambiguous. An alias would also bind a piped Time column.</summary>
-    [Parameter(DontShow = true)]
-    [Alias("Ti", "Tim")]
-    [NoScriptBlock]
-    [ValidateNotNullOrEmpty]
-    public string? Time { get; set; }
-
     /// <summary>Specifies what to publish after downtime: the latest missed run (Once), All of them, or None.</summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
     public MissedRuns Missed { get; set; }
@@ -136,14 +129,14 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
         {
             var options = new ScheduleOptions
             {
-                TimeZone = Time ?? TimeZone ?? (_isForQueue ? TimeZoneInfo.Local.Id : null),
+                TimeZone = TimeZone ?? (_isForQueue ? TimeZoneInfo.Local.Id : null),
                 Missed = Missed,
                 OwnSkipIfUnfinished = ReadSwitch(nameof(SkipIfUnfinished), SkipIfUnfinished),
                 IsForQueue = _isForQueue,
                 Paused = ReadSwitch(nameof(Paused), Paused) ?? false,
                 Replace = Force,
             };
-            Schedule schedule = Await(token => CreateAsync(connection, topic, message, options, token));
+            Schedule schedule = Await(token => connection.Client.CreateScheduleAsync(Name, Cron, topic, message, options, token));
             if (schedule.Warning is { } warning)
             {
                 WriteWarning(warning);
@@ -152,21 +145,6 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
             WriteObject(new WiberSchedule(schedule, connection.ConfigOrAddresses));
         }
     });
-
-    private async Task<Schedule> CreateAsync(
-        ClusterConnection connection, string topic, OutgoingMessage message, ScheduleOptions options, CancellationToken token)
-    {
-        try
-        {
-            return await connection.Client.CreateScheduleAsync(Name, Cron, topic, message, options, token).ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.Code == WiberErrorCodes.ScheduleExists && IsJob)
-        {
-            // For a node of 0.6.0, the types alone make it another schedule.
-            OutgoingMessage untyped = message.WithTypesOf(new() { Payload = default });
-            return await connection.Client.CreateScheduleAsync(Name, Cron, topic, untyped, options, token).ConfigureAwait(false);
-        }
-    }
 
     private bool? ReadSwitch(string name, SwitchParameter argument) => IsSpecified(name) ? argument.IsPresent
         : Piped?.Find(name) is { } value ? $"{value}" is "True" or "true" or "TRUE"

@@ -188,7 +188,6 @@ public sealed class InstallWiberNodeCommand : WiberCommand
 
     /// <summary>Runs the node as a system service. Requires root or an elevated session.</summary>
     [Parameter]
-    [Alias("S")]
     public SwitchParameter Service { get; set; }
 
     /// <summary>Runs the node as a per-user systemd unit.</summary>

@@ -206,9 +206,7 @@ public sealed class NewWiberTopicCommand : TopicSettingsCommand
                         TombstoneRetentionMs = settings.TombstoneRetentionMs,
                         CompactionLagMs = settings.CompactionLagMs,
                         KeyHash = settings.KeyHash,
-
-                        // Older nodes reject the field.
-                        DeleteFinished = settings.DeleteFinished is true ? true : null,
+                        DeleteFinished = settings.DeleteFinished,
                     };
                     TopicDescription made = Await(token => connection.Client.CreateTopicAsync(topic, token));
                     WriteObject(new WiberTopic(made, connection.ConfigOrAddresses));

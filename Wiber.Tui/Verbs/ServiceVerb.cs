@@ -73,6 +73,7 @@ internal static class ServiceVerb
             Restarts one service at a time with the new executable, waits until its node is ready, and confirms the running
             version. Stops with exit code 1 at the first node that fails. No token is needed. The other nodes must be a
             majority, which only the second example checks. To upgrade a stopped cluster, use `wiber service install`.
+            A cluster of a release before 0.8.0 must be stopped.
             The cluster needs tokens, or allow_local_accounts = true under [security].
             {{JsonNote}}
 

@@ -145,7 +145,6 @@ internal sealed class DeclarationService(
         (string subject, string? stored) = ($"queue {queue}", before is null ? null : Describe(before));
         await ReplaceAsync(subject, stored, async () =>
         {
-            // A node of 0.6.0 can create a queue, but cannot replace its policy.
             QueueDescription after = await client
                 .DeclareQueueAsync(queue, policy, runExisting: null, before is not null, stopping).ConfigureAwait(false);
             Log(subject, stored, Describe(after.Policy), after.Warning);

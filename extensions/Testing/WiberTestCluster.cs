@@ -51,7 +51,6 @@ public sealed partial class WiberTestCluster : IAsyncDisposable
     /// <exception cref="FileNotFoundException">
     /// The node executable was not found. The message explains how to install it.
     /// </exception>
-    /// <exception cref="NotSupportedException">The node executable is older than this library.</exception>
     /// <exception cref="NodeStartException">A node failed to start. The message states the reason.</exception>
     /// <exception cref="TimeoutException">No leader was elected in time. The message states what is missing.</exception>
     public static async Task<WiberTestCluster> StartAsync(

@@ -165,7 +165,7 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
 
         IPage page = await Browser.OpenAsync("schedules?filter=dusk");
 
-        // A node of 0.7.0 does not have this route.
+        // The record of a job that has ended needs no request for its lines.
         await page.RouteAsync(url => url.Contains("/jobs/lines", StringComparison.Ordinal), route => route.AbortAsync());
         await Expect(page.Locator(".runs a")).ToHaveTextAsync("dead");
         await AxeCheck.PassOnDeskAndPhoneAsync(page, "a schedule's runs");

@@ -51,7 +51,7 @@ Describe 'A declared queue' {
 
     It 'can be an existing queue on another topic' {
         $null = Register-WiberHandler videos { } -Queue render
-        (Set-WiberQueue render -MaxRunning 3 -Pa -Re 30).Policy | Should -BeNullOrEmpty
+        (Set-WiberQueue render -MaxRunning 3 -PassThru -RequestTimeout 30).Policy | Should -BeNullOrEmpty
         (Set-WiberQueue render -PassThru).Policy.Attempts | Should -Be 10
         Unregister-WiberHandler videos
         (Register-WiberHandler render { $_.Topic }).Topic | Should -Be videos
@@ -229,7 +229,7 @@ Describe 'A declared queue' {
         "$created" | Should -Match 'mailer'
         { Register-WiberHandler mails { } -Queue mailer -ThrottleLimit 2 -ErrorAction Stop } | Should -Throw '*Unregister-WiberHandler -Id*-Member*'
         (Get-WiberQueue mailer).MemberCount | Should -Be 1
-        (Register-WiberHandler mails { } -Queue mailer -Member second -F Latest -WarningAction Stop 6>$null).State | Should -Be Running
+        (Register-WiberHandler mails { } -Queue mailer -Member second -From Latest -WarningAction Stop 6>$null).State | Should -Be Running
     }
 
     It 'is not selected if -Group has a default value' {

@@ -21,7 +21,7 @@ Describe 'A request' {
 
     It 'is answered by a handler, which knows what it works on' {
         Register-WiberHandler sizes { "$_ is small" | Send-WiberReply } -Group clerks | Out-Null
-        ('tea', 'milk' | Invoke-WiberRequest sizes -Time 60).Payload | Should -Be 'tea is small', 'milk is small'
+        ('tea', 'milk' | Invoke-WiberRequest sizes -Timeout 60).Payload | Should -Be 'tea is small', 'milk is small'
         Unregister-WiberHandler sizes
     }
 

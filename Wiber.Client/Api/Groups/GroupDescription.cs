@@ -46,9 +46,6 @@ public sealed record GroupDescription
 
     /// <summary>Returns the display name of a member, which may have left.</summary>
     internal string NameOf(string member) => WorkerName.Of(member, Members.FirstOrDefault(each => each.Member == member)?.Client);
-
-    /// <summary>A node of 0.5.0 reports a worker's host and process only in the list of members.</summary>
-    internal string? WorkerOf(QueueJob job) => job is { Client: null, Worker: { } member } ? NameOf(member) : job.WorkerLabel;
 }
 
 /// <summary>Counts the jobs of a queue by state.</summary>

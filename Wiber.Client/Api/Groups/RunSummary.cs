@@ -37,7 +37,7 @@ public sealed class RunSummary
     /// </summary>
     public long Died
     {
-        // An older node does not send it.
+        // A test that creates a summary may set only Dead.
         get => Math.Max(field, Dead);
         init;
     }

@@ -17,8 +17,6 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
     private const int BatchMax = 2_000;
     private const int FailuresMax = 32;
 
-    private const int HoldMsMax = 60_000;
-
     private readonly Channel<JobResult> _pending = Channel.CreateUnbounded<JobResult>(new() { SingleReader = true });
 
     // Completed with the error that ended the reporter.
@@ -181,10 +179,11 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
 
         foreach (JobResult[] postponed in batch.Where(each => each.Kind == ResultKind.Postponed).Chunk(FailuresMax))
         {
-            await PostponeAsync(postponed).ConfigureAwait(false);
+            JobRange[] ranges = Array.ConvertAll(postponed, job => job.Job!.ToRange() with { DelayMs = job.DelayMs });
+            await SendUntilConfirmedAsync(session.CreateRequest() with { Released = ranges }).ConfigureAwait(false);
         }
 
-        // Failures are sent separately: an older node rejects the whole request if the dead-letter topic is unusable.
+        // Failures are sent separately, because their reasons are long and a permanent one has its own attempt limit.
         foreach (JobResult[] failures in batch.Where(each => each.Kind == ResultKind.Failed)
             .GroupBy(each => each.IsPermanent).SelectMany(each => each.Chunk(FailuresMax)))
         {
@@ -202,33 +201,6 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
         }
 
         batch.ForEach(each => each.Confirmed?.TrySetResult(null));
-    }
-
-    private async Task PostponeAsync(JobResult[] jobs)
-    {
-        try
-        {
-            JobRange[] ranges = Array.ConvertAll(jobs, job => job.Job!.ToRange() with { DelayMs = job.DelayMs });
-            await SendUntilConfirmedAsync(session.CreateRequest() with { Released = ranges }).ConfigureAwait(false);
-        }
-        catch (WiberApiException)
-        {
-            Array.ForEach(jobs, job => _ = HoldAsync(job.Job!, job.DelayMs));
-        }
-    }
-
-    /// <summary>Until all nodes are upgraded, the worker postpones a job by keeping its lease.</summary>
-    private async Task HoldAsync(LeasedJob job, long delayMs)
-    {
-        await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(delayMs, HoldMsMax)), session.Time, session.Ended).ConfigureAwait(false);
-        if (delayMs > HoldMsMax)
-        {
-            Postpone(job, TimeSpan.FromMilliseconds(delayMs - HoldMsMax));
-        }
-        else
-        {
-            Release(job);
-        }
     }
 
     /// <summary>Repeats the request unchanged, so that it cannot apply to a later lease of the same jobs.</summary>

@@ -5,15 +5,14 @@ using Wiber.Client.Transport;
 namespace Wiber.Client.Consuming.Queues;
 
 /// <summary>
-/// Sends the long polls of one wait, and reads outputs in batches. Nodes of 0.6.0 reject both, so there it polls, and reads each
-/// output separately. A wait for a single job uses <see cref="SharedJobPolls"/> and a poll of its own only when that declines it. Thread-safe.
+/// Sends the long polls of one wait, and reads outputs in batches. A wait for a single job uses <see cref="SharedJobPolls"/>, and a
+/// poll of its own only when that declines it. Thread-safe.
 /// </summary>
 internal sealed class JobStatusReader(WiberClient client, string queue)
 {
     private const int SeparateReadsMax = 16;
 
     private volatile bool _isShared;
-    private volatile bool _isOlderNode;
     private volatile bool _readsSeparately;
     private volatile JobPage? _lastPoll;
 
@@ -42,7 +41,7 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
     /// <summary>
     /// Waits until the first job has ended or fails, and returns the jobs up to the next unfinished one, or more.
     /// </summary>
-    /// <returns>Null if the node does not wait, or if the client's other waits held all long polls during the timeout.</returns>
+    /// <returns>Null if the outputs must be read separately, or if the client's other waits held all long polls during the timeout.</returns>
     public async Task<IReadOnlyList<QueueJob>?> TryWaitAsync(
         QueueJob[] jobs, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -53,7 +52,7 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
             return shared;
         }
 
-        if (_isOlderNode || !await TryEnterAsync(timeout, cancellationToken).ConfigureAwait(false))
+        if (!await TryEnterAsync(timeout, cancellationToken).ConfigureAwait(false))
         {
             return null;
         }
@@ -74,7 +73,7 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
     {
         QueueJob[] first = [.. jobs.Take(WiberClient.JobsPerRequest)];
         JobPage? page = _lastPoll is { Outputs: not null } polled && polled.Jobs[0] == first[0] ? polled
-            : _isOlderNode || _readsSeparately ? null
+            : _readsSeparately ? null
             : await TryReadAsync(first, TimeSpan.Zero, includesOutput: true, cancellationToken).ConfigureAwait(false);
 
         // The node selects an output by the job's current state, but the caller reports the state that it has read.
@@ -115,7 +114,6 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
         }
     }
 
-    /// <summary>If the request is invalid for another reason, the caller's plain request reports that.</summary>
     private async Task<JobPage?> TryReadAsync(
         QueueJob[] jobs, TimeSpan wait, bool includesOutput, CancellationToken cancellationToken)
     {
@@ -123,11 +121,6 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
         {
             JobRange[] ranges = Array.ConvertAll(jobs, job => job.ToRange());
             return await client.ReadJobsAsync(queue, ranges, wait, includesOutput, cancellationToken).ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.IsOfRequestItself)
-        {
-            _isOlderNode = true;
-            return null;
         }
         catch (WiberApiException error) when (
             includesOutput && error.Code is WiberErrorCodes.Forbidden or WiberErrorCodes.UnknownGroup)

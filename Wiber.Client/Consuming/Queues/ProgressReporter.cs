@@ -62,7 +62,7 @@ internal sealed class ProgressReporter(QueueSession session)
             }
             catch (Exception error) when (error is WiberApiException or OperationCanceledException)
             {
-                // The next report replaces this one. Nodes of 0.5.0 and earlier reject all of them.
+                // The next report replaces this one.
             }
         }
     }

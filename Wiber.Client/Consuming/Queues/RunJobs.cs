@@ -18,7 +18,7 @@ internal sealed class RunJobs(WiberClient client, JobFilter filter)
     /// Whether the run is missing only as a record, so that its jobs may still be found by their IDs in each queue.
     /// </summary>
     public static bool NeedsSearch(WiberApiException error, string run) =>
-        error.Code is "unknown_path" or WiberErrorCodes.UnknownJob && ParentJob.Split(run) is null;
+        error.Code == WiberErrorCodes.UnknownJob && ParentJob.Split(run) is null;
 
     /// <summary>For a selection without jobs, returns the error that says that its run does not exist; or null.</summary>
     public async Task<WiberApiException?> FindMissingAsync(CancellationToken cancellationToken)
@@ -26,11 +26,6 @@ internal sealed class RunJobs(WiberClient client, JobFilter filter)
         try
         {
             await client.GetRunAsync(filter.Run!, null, null, limit: 1, cancellationToken).ConfigureAwait(false);
-            return null;
-        }
-        catch (WiberApiException error) when (error.Code == "unknown_path")
-        {
-            // An older node does not know runs.
             return null;
         }
         catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownJob)

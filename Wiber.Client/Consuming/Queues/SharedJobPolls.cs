@@ -28,7 +28,6 @@ internal sealed class SharedJobPolls(WiberClient client)
     private const int CrowdedTimeoutMsMax = 1_000;
 
     private readonly Dictionary<(string Queue, bool IncludesOutput), Watch> _watches = [];
-    private long _unsupportedUntilMs = long.MinValue;
 
     /// <summary>Returns a page with the job when it has ended or fails, or after the timeout. Returns null if it cannot be shared.</summary>
     /// <exception cref="WiberApiException">The cluster is unavailable.</exception>
@@ -36,11 +35,6 @@ internal sealed class SharedJobPolls(WiberClient client)
         string queue, JobRange job, bool includesOutput, TimeSpan timeout, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        if (client.Time.NowMs() < Volatile.Read(ref _unsupportedUntilMs))
-        {
-            return null;
-        }
-
         var waiter = new Waiter(job);
         Watch? watch;
         lock (_watches)
@@ -124,13 +118,8 @@ internal sealed class SharedJobPolls(WiberClient client)
         {
             isOutage = true;
         }
-        catch (Exception error)
+        catch (Exception)
         {
-            if (error is WiberApiException { IsOfRequestItself: true } && await IsOlderNodeAsync(watch).ConfigureAwait(false))
-            {
-                Volatile.Write(ref _unsupportedUntilMs, client.Time.NowMs() + Reading.SharedPoll.UnsupportedMs);
-            }
-
             Array.ForEach(waiters, waiter => Complete(waiter, null));
         }
 
@@ -141,20 +130,6 @@ internal sealed class SharedJobPolls(WiberClient client)
             watch.PollCount--;
             watch.IsPollDue |= waiters == watch.Latest;
             StartIfDue(watch);
-        }
-    }
-
-    /// <summary>An invalid job causes the same error as an older node, but only that node rejects a watch of no jobs.</summary>
-    private async Task<bool> IsOlderNodeAsync(Watch watch)
-    {
-        try
-        {
-            await client.WatchJobsAsync(watch.Queue, [], watch.Id, TimeSpan.FromMilliseconds(1), includesOutput: false).ConfigureAwait(false);
-            return false;
-        }
-        catch (Exception error)
-        {
-            return error is WiberApiException { IsOfRequestItself: true };
         }
     }
 

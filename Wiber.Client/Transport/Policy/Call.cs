@@ -1,4 +1,3 @@
-using System.Net;
 using Wiber.Client.Api;
 
 namespace Wiber.Client.Transport.Policy;
@@ -125,10 +124,9 @@ internal sealed partial class Call
 
     private CallStep Reject(Attempt attempt, WiberApiException error)
     {
-        if ((error.Status == (int)HttpStatusCode.UnsupportedMediaType || error.Code == Request.FallbackCode)
-            && Request.Fallback?.Invoke() is { } body)
+        if (error.Code == "invalid_message" && Request.JsonBody?.Invoke() is { } body)
         {
-            Request = Request with { Body = body.Bytes, ContentType = body.ContentType, Fallback = null, LeaderWait = TimeSpan.Zero };
+            Request = Request with { Body = body.Bytes, ContentType = body.ContentType, JsonBody = null, LeaderWait = TimeSpan.Zero };
             return new CallStep();
         }
 

@@ -128,7 +128,7 @@ internal sealed class ClientPolicy(LinkTable links, WiberClientOptions options, 
 
     private static WiberApiException? FindForwardingError(PendingRequest request, ResponseOrigin origin, bool isSuccess)
     {
-        // An entry of an older release responds itself, which only a call with failover can accept.
+        // If a proxy drops the routing header, the entry responds itself, which only a call with failover can accept.
         Route route = request.Route;
         bool isOtherNode = request is { Kind: RequestKind.Pinned, Request.PathAndQuery: not "/healthz" }
             && isSuccess && origin.Node != route.Node;

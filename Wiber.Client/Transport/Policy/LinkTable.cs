@@ -47,7 +47,7 @@ internal sealed partial class LinkTable
     /// <summary>Whether <see cref="Id"/> comes from cluster.toml, so that only the operator can replace it.</summary>
     public bool IsPinned { get; }
 
-    /// <summary>The id of cluster.toml, or that a seed reported first. It stays null with nodes of older releases.</summary>
+    /// <summary>The id of cluster.toml, or that a seed reported first.</summary>
     public string? Id { get; private set; }
 
     public ClusterView? View { get; private set; }

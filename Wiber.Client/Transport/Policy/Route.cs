@@ -21,7 +21,7 @@ internal readonly record struct Route(Uri Address, string? ClusterId, string? No
 
         if (IsIndirect)
         {
-            // An entry of an older release can at least forward to the leader.
+            // The node cannot redirect a client that has to go through an entry.
             add(WiberHeaders.Forward, "true");
         }
     }

@@ -25,7 +25,7 @@ internal static class JobEffects
         if (load.Wanted is { } text)
         {
             JobPage found = await client.SearchJobPagesAsync(text, load.After, PageSize, RequestsMax, cancellationToken);
-            QueueJob[] matches = [.. found.Jobs.Where(job => JobsPage.Contains(job, null, load.Text))];
+            QueueJob[] matches = [.. found.Jobs.Where(job => JobsPage.Contains(job, load.Text))];
             return new MonitorEvent.JobsLoaded(load.Request, null, new JobPage { Jobs = matches, Next = found.Next, Warning = found.Warning });
         }
 
@@ -39,7 +39,7 @@ internal static class JobEffects
             page = await (load.Queue is null
                 ? client.GetRunAsync(load.Filter.Run!, load.Filter.State, page.Next, limit, cancellationToken)
                 : client.PollJobsAsync(load.Queue, load.Filter, page.Next, limit, cancellationToken));
-            jobs.AddRange(page.Jobs.Where(job => JobsPage.Contains(job, queue, load.Text)));
+            jobs.AddRange(page.Jobs.Where(job => JobsPage.Contains(job, load.Text)));
         }
         while (jobs.Count < wanted && page.Next is not null && ++requests < RequestsMax);
 
@@ -51,7 +51,7 @@ internal static class JobEffects
 
         return new MonitorEvent.JobsLoaded(load.Request, queue, new JobPage { Jobs = jobs, Next = page.Next, Run = page.Run })
         {
-            History = load.Queue is null ? [] : await ReadHistoryAsync(client, load.Queue, cancellationToken),
+            History = load.Queue is null ? [] : await client.GetQueueHistoryAsync(load.Queue, since: null, cancellationToken),
         };
     }
 
@@ -85,24 +85,17 @@ internal static class JobEffects
                 return;
             }
 
-            try
+            await foreach (JobLinePage page in client.FollowPagesAsync(job.Queue, job.ToRange(), either.Token))
             {
-                await foreach (JobLinePage page in client.FollowPagesAsync(job.Queue, job.ToRange(), either.Token))
+                (job, attempt) = (page.Job, page.Lines is [.., var line] ? line.Attempt : attempt);
+                if (page.Next is null && job.HasEnded)
                 {
-                    (job, attempt) = (page.Job, page.Lines is [.., var line] ? line.Attempt : attempt);
-                    if (page.Next is null && job.HasEnded)
-                    {
-                        last = page.Lines;
-                    }
-                    else
-                    {
-                        await events.PostAsync(new MonitorEvent.LinesArrived(follow, page), either.Token);
-                    }
+                    last = page.Lines;
                 }
-            }
-            catch (WiberApiException error) when (error.Code == "unknown_path")
-            {
-                // An older leader has only records.
+                else
+                {
+                    await events.PostAsync(new MonitorEvent.LinesArrived(follow, page), either.Token);
+                }
             }
         }
     }
@@ -153,18 +146,5 @@ internal static class JobEffects
 
         string moved = JobNames.Of(job) == JobNames.Of(steer.Job) ? "" : $" as {JobsPage.NameOf(job)}";
         return string.Join("; ", warnings.Prepend($"{JobsPage.NameOf(steer.Job)} is {ActionText.Line(job.State)}{moved}"));
-    }
-
-    /// <summary>The jobs are listed even if a node is too old to have a history.</summary>
-    private static async Task<IReadOnlyList<QueueHour>> ReadHistoryAsync(WiberClient client, string queue, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await client.GetQueueHistoryAsync(queue, since: null, cancellationToken);
-        }
-        catch (WiberApiException)
-        {
-            return [];
-        }
     }
 }

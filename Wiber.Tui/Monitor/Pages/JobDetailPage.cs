@@ -9,7 +9,7 @@ using Wiber.Tui.Monitor.State;
 namespace Wiber.Tui.Monitor.Pages;
 
 /// <summary>A job with its complete last error, and its output.</summary>
-internal sealed record JobDetailPage(QueueJob Job, GroupDescription? Queue, TimeZoneInfo Zone, int Top = 0) : TextPage(Top)
+internal sealed record JobDetailPage(QueueJob Job, TimeZoneInfo Zone, int Top = 0) : TextPage(Top)
 {
     private const int LabelColumns = 12;
     private const int TitleCharsMax = 48;
@@ -56,7 +56,7 @@ internal sealed record JobDetailPage(QueueJob Job, GroupDescription? Queue, Time
     public override IReadOnlyList<string> Lines(int width)
     {
         IEnumerable<(string Label, string? Value)> fields = JobsText
-            .FieldsOf(Job, Queue?.WorkerOf(Job) ?? Job.WorkerLabel, Format)
+            .FieldsOf(Job, Job.WorkerLabel, Format)
             .Prepend(("queue", Job.Queue));
         string[] error = Job.LastError is { } text ? ["", "last error:", .. text.ReplaceLineEndings("\n").Split('\n')] : [];
         string[] output = Output.Count > 0 ? ["", "output:", .. Output] : [];

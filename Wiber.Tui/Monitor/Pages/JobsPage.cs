@@ -46,7 +46,7 @@ internal sealed record JobsPage(string? QueueName) : FilterablePage(KeyScope.Lis
         (Run ?? Wanted ?? Cause?.Id) is null && ToFilter(DateTimeOffset.UnixEpoch) != new JobFilter { State = State?.ToName() };
 
     public IReadOnlyList<QueueJob> Rows => Sort(
-        Loaded.Jobs.Where(job => IsSearch || Filter == Searched || Contains(job, Queue, Filter)),
+        Loaded.Jobs.Where(job => IsSearch || Filter == Searched || Contains(job, Filter)),
         job => Order == "attempts" ? job.Attempts : -job.Time?.UtcTicks);
 
     public QueueJob? Chosen => Rows.ElementAtOrDefault(Place);
@@ -71,11 +71,9 @@ internal sealed record JobsPage(string? QueueName) : FilterablePage(KeyScope.Lis
 
     public static string NameOf(QueueJob job) => TerminalText.Escape(JobNames.Of(job));
 
-    public static bool Contains(QueueJob job, GroupDescription? queue, string text) =>
-        ((string?[])[JobNames.Of(job), job.State, job.Key, job.Id, queue?.WorkerOf(job) ?? job.WorkerLabel, job.LastError, job.Progress, job.Preview])
+    public static bool Contains(QueueJob job, string text) =>
+        ((string?[])[JobNames.Of(job), job.State, job.Key, job.Id, job.WorkerLabel, job.LastError, job.Progress, job.Preview])
             .Any(field => field?.Contains(text, StringComparison.OrdinalIgnoreCase) == true);
-
-    public string? WorkerOf(QueueJob job) => Queue?.WorkerOf(job) ?? job.WorkerLabel;
 
     /// <summary>Returns the conditions that the leader evaluates. An age such as 12h counts back from <paramref name="now"/>.</summary>
     public JobFilter ToFilter(DateTimeOffset now) => Filter.Split('=', 2) switch

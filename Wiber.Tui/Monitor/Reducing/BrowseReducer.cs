@@ -47,7 +47,7 @@ internal static class BrowseReducer
             case GroupPage { Count: > 0 } opened:
                 return OpenTopic(state, opened.Rows[opened.Place].Topic, "");
             case JobsPage { Chosen: { } job } jobs:
-                return JobReducer.Follow(state.Open(new JobDetailPage(job, jobs.Queue, state.Zone)), job);
+                return JobReducer.Follow(state.Open(new JobDetailPage(job, state.Zone)), job);
             case CausesPage { Chosen: { } cause } causes:
                 return CauseReducer.OpenJobs(state, causes, cause);
             case RunsPage { Count: > 0 } runs:

@@ -76,8 +76,8 @@ internal static class ListRows
         GroupPage group => Rows(Partitions, group.Rows, partition => Partition(partition, group.MemberOf(partition))),
         CausesPage causes => Rows(Causes, causes.Rows, cause => Cause(cause, state.Now)),
         JobsPage { QueueName: null } run =>
-            Rows(RunJobColumns, run.Rows, job => [new Cell(job.Queue), .. Job(job, run.WorkerOf(job), state.Now)]),
-        JobsPage jobs => Rows(JobColumns, jobs.Rows, job => Job(job, jobs.WorkerOf(job), state.Now)),
+            Rows(RunJobColumns, run.Rows, job => [new Cell(job.Queue), .. Job(job, job.WorkerLabel, state.Now)]),
+        JobsPage jobs => Rows(JobColumns, jobs.Rows, job => Job(job, job.WorkerLabel, state.Now)),
         SchedulesPage schedules => Rows(Schedules, schedules.Rows, schedule => Schedule(schedule, schedules.TargetOf(schedule), state.Now)),
         RunsPage runs => Rows(Runs, runs.Rows, run => SchedulesText.ToRow(run, runs.Zone, state.Now)),
         DeadLettersPage letters => Rows(DeadLetters, letters.Rows, letter => DeadLetter(letter, state.Now)),

@@ -32,8 +32,7 @@ internal sealed class ChunkJoiner(bool hasPartition)
 
     /// <summary>Sets the limits of the next request from the previous one.</summary>
     /// <param name="summary">
-    /// Null if the node returned a result per message, as earlier releases do. The partition count is then unknown, so nothing is
-    /// joined.
+    /// Null if the node returned a result per message. The partition count is then unknown, so nothing is joined.
     /// </param>
     /// <param name="duration">The duration of the request.</param>
     public void NoteResponse(PublishSummary? summary, TimeSpan duration)

@@ -86,7 +86,8 @@ internal sealed class ClusterCreation(ClusterConfig config, WiberClientOptions o
         }
         catch (TimeoutException)
         {
-            (ClusterStatus status, NodeStatus[] responses) = await client.SurveyAsync(cancellationToken).ConfigureAwait(false);
+            (ClusterStatus status, NodeStatus[] responses) =
+                await client.SurveyAsync(skipsDisconnected: false, cancellationToken).ConfigureAwait(false);
             if (ClusterSplit.Find(status, responses) is { Finding: var finding })
             {
                 throw new NodeControlException($"{finding.Message}. {finding.Action}");

@@ -56,7 +56,7 @@ public static class EphemeralCluster
     /// <param name="config">The result of <see cref="Create"/>.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="FileNotFoundException">The node executable was not found.</exception>
-    /// <exception cref="NotSupportedException">The node executable is from an older release without this feature.</exception>
+    /// <exception cref="NodeControlException">The watchdog failed to start.</exception>
     public static async Task EndWithThisProcessAsync(ClusterConfig config, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(config);
@@ -84,10 +84,7 @@ public static class EphemeralCluster
         if (said != DetachedNode.UpLine)
         {
             string reason = (await watch.Error.ReadToEndAsync(cancellationToken).ConfigureAwait(false)).Trim();
-            throw new NotSupportedException(
-                $"{copy.Program} is too old to run an ephemeral cluster: it cannot clean up if this process is killed "
-                    + $"({reason}); install the wiber CLI of this release, or set {NodeExecutable.PathVariable} to its "
-                    + "wiber-node");
+            throw new NodeControlException($"{copy.Program} cannot watch the ephemeral cluster: {reason}");
         }
     }
 

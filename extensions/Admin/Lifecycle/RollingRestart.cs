@@ -31,6 +31,7 @@ public sealed class RollingRestart(
         var done = new List<RestartedNode>();
         ClusterStatus status = await WaitForAllAsync("nothing was restarted", cancellationToken).ConfigureAwait(false);
         await RequireRestartableAsync(left, cancellationToken).ConfigureAwait(false);
+        await RequireCurrentVersionAsync(status.Leader, cancellationToken).ConfigureAwait(false);
         while (left.Count > 0)
         {
             NodeConfig next = left.FirstOrDefault(node => node.Id != status.Leader) ?? left[0];
@@ -101,6 +102,21 @@ public sealed class RollingRestart(
         {
             throw new RollingRestartException(
                 $"{error.Message}; nothing was restarted. To use ssh or a service manager, specify a restart command", error);
+        }
+    }
+
+    private async Task RequireCurrentVersionAsync(string? leaderId, CancellationToken cancellationToken)
+    {
+        // The leader of a new cluster is not ready until it has raised the cluster version.
+        if (config.FindNode(leaderId ?? "") is { } leader)
+        {
+            await ControlOf(leader).WaitUntilReadyAsync(tell, cancellationToken).ConfigureAwait(false);
+        }
+
+        (_, NodeStatus[] nodes) = await client.SurveyAsync(skipsDisconnected: false, cancellationToken).ConfigureAwait(false);
+        if (RollingUpgrade.FindObstacle(nodes) is { } obstacle)
+        {
+            throw new RollingRestartException($"nothing was restarted: {obstacle}");
         }
     }
 

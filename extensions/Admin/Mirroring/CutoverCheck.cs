@@ -197,7 +197,7 @@ public sealed class CutoverCheck
                 .ConfigureAwait(false);
             all.Add((group, onTarget));
             groups.WarnOfState(group, onTarget);
-            if (await groups.DescribeLossesAsync(group, cancellationToken).ConfigureAwait(false) is { } losses)
+            if (QueueLosses.Describe(group) is { } losses)
             {
                 _reasons.Add(losses);
             }

@@ -69,10 +69,6 @@ internal sealed class GroupMirror(MirrorContext context)
         }
     }
 
-    /// <inheritdoc cref="QueueLosses.DescribeAsync"/>
-    public Task<string?> DescribeLossesAsync(GroupDescription group, CancellationToken cancellationToken) =>
-        _calls.RunAsync(() => QueueLosses.DescribeAsync(context.Source.Client, group, cancellationToken), cancellationToken);
-
     /// <summary>
     /// Translates and commits the offsets of all groups without consumers on the target, and returns those groups.
     /// </summary>
@@ -85,7 +81,7 @@ internal sealed class GroupMirror(MirrorContext context)
         {
             GroupDescription? onTarget = await FindAsync(context.Target, group.Group, cancellationToken).ConfigureAwait(false);
             WarnOfState(group, onTarget);
-            if (await DescribeLossesAsync(group, cancellationToken).ConfigureAwait(false) is { } losses)
+            if (QueueLosses.Describe(group) is { } losses)
             {
                 context.Warn(losses);
             }

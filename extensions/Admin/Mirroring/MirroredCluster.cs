@@ -41,9 +41,8 @@ internal sealed class MirroredCluster(MirrorSide side, string name, int voters =
             return !IsKafka && Client.HasToken
                 && (await Client.GetOwnTokenAsync(cancellationToken).ConfigureAwait(false)).Rules is not null;
         }
-        catch (WiberApiException error) when (error.Code is "unknown_path" or WiberErrorCodes.TokensDisabled)
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.TokensDisabled)
         {
-            // The cluster has no tokens, or its release has no rules.
             return false;
         }
     }

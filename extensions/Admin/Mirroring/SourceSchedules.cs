@@ -44,16 +44,6 @@ internal static class SourceSchedules
     private static bool AreEquivalent(Schedule left, Schedule right) => Describe(left) == Describe(right)
         && JsonEquivalence.Holds(Encoding.UTF8.GetBytes($"{left.Message}"), Encoding.UTF8.GetBytes($"{right.Message}"));
 
-    private static async Task<IReadOnlyList<Schedule>> ListAsync(MirroredCluster cluster, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return cluster.IsKafka ? [] : await cluster.Client.GetSchedulesAsync(cancellationToken).ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.Code == "unknown_path")
-        {
-            // A cluster with an older node has no schedules.
-            return [];
-        }
-    }
+    private static async Task<IReadOnlyList<Schedule>> ListAsync(MirroredCluster cluster, CancellationToken cancellationToken) =>
+        cluster.IsKafka ? [] : await cluster.Client.GetSchedulesAsync(cancellationToken).ConfigureAwait(false);
 }

@@ -99,7 +99,7 @@ public sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProce
             throw new NodeControlException($"cannot stop the service {services.NameOf(Node)}: {error.Message}", error);
         }
 
-        // Release 0.3.0 could start a process outside the service.
+        // A user can also start wiber-node outside the service.
         NodeStopOutcome outcome = await StopProcessAsync(cancellationToken).ConfigureAwait(false);
         return wasUp && outcome == NodeStopOutcome.WasDown ? NodeStopOutcome.Stopped : outcome;
     }

@@ -121,10 +121,6 @@ public sealed partial class TokenManager
         {
             rotated = await RepeatWithNewSecretAsync(name, rotation, cancellationToken).ConfigureAwait(false);
         }
-        catch (WiberApiException error) when (error.Code == UnknownPath)
-        {
-            throw new WiberApiException(WiberErrorCodes.NotUpgraded, error.Status, TokenRotation.NotUpgraded, error);
-        }
 
         // Only the tokens of a node's file work without a majority.
         EditIfWritable(FindInFile(name), entry =>

@@ -8,16 +8,13 @@ using Wiber.Client.Processes;
 namespace Wiber.Client.Security;
 
 /// <summary>
-/// Creates, lists and revokes tokens in the cluster. Where that is impossible, because no majority is running, the caller has no
-/// admin token or not all nodes are upgraded, it uses the token file of the configuration, which affects only the nodes that read
-/// that file.
+/// Creates, lists and revokes tokens in the cluster. Where that is impossible, because no majority is running or the caller has no
+/// admin token, it uses the token file of the configuration, which affects only the nodes that read that file.
 /// </summary>
 /// <param name="client">A client of the cluster.</param>
 /// <param name="config">The cluster's configuration, or null if the cluster is known only by its addresses.</param>
 public sealed partial class TokenManager(WiberClient client, ClusterConfig? config)
 {
-    private const string UnknownPath = "unknown_path";
-
     /// <summary>Nodes check their token file every second.</summary>
     private static readonly TimeSpan ReloadTimeout = TimeSpan.FromSeconds(6);
 
@@ -40,7 +37,7 @@ public sealed partial class TokenManager(WiberClient client, ClusterConfig? conf
         token = token with { Token = token.Token ?? ApiToken.Create() };
         TokenEntry entry = Validate(token);
         Survey survey = await SurveyAsync(client, cancellationToken).ConfigureAwait(false);
-        (TokenChange? created, WiberApiException? error) = inFile
+        (TokenChange? created, _) = inFile
             ? default
             : await TryClusterAsync(survey, () => client.CreateTokenAsync(token, cancellationToken)).ConfigureAwait(false);
         if (created is not null)
@@ -48,23 +45,10 @@ public sealed partial class TokenManager(WiberClient client, ClusterConfig? conf
             return created;
         }
 
-        bool needsUpgrade = entry.IsScoped || entry.ExpiresAt is not null || entry.Role == ApiRole.Monitor;
-        if (needsUpgrade && (survey.HasOldNode || error?.Code == WiberErrorCodes.NotUpgraded))
-        {
-            throw NotUpgraded();
-        }
-
         TokenFile.Add(FilePath, entry);
-        (UnconfirmedNode[] unconfirmed, bool isRejected) = survey.RequiresTokens
+        UnconfirmedNode[] unconfirmed = survey.RequiresTokens
             ? await ConfirmFileAsync(token.Token, inFile, cancellationToken).ConfigureAwait(false)
-            : ([], false);
-        if (needsUpgrade && isRejected)
-        {
-            // An old node reveals its age only to a valid token. With this line it would ignore the file, and every revocation.
-            TokenFile.Remove(FilePath, entry.Name);
-            throw NotUpgraded();
-        }
-
+            : [];
         return new TokenChange
         {
             Name = entry.Name,
@@ -140,13 +124,13 @@ public sealed partial class TokenManager(WiberClient client, ClusterConfig? conf
             return revoked;
         }
 
-        if (local is null && survey.RequiresTokens && !survey.HasOldNode)
+        if (local is null && survey.RequiresTokens)
         {
             // The token can only be in the cluster, so the obstacle to report is the cluster's.
             throw error ?? survey.Errors.Values.First(each => each?.Status is not null)!;
         }
 
-        if (local is null && !survey.HasOldNode && File.Exists(FilePath)
+        if (local is null && File.Exists(FilePath)
             && TokenFile.Read(FilePath).All(entry => entry.Name != name))
         {
             throw new SecurityFileException(
@@ -183,13 +167,7 @@ public sealed partial class TokenManager(WiberClient client, ClusterConfig? conf
         }
     }
 
-    private static WiberApiException NotUpgraded() => new(
-        WiberErrorCodes.NotUpgraded,
-        null,
-        "patterns, expiry and the monitor role are not available until all nodes are upgraded; upgrade them, then retry");
-
-    private static string Explain(WiberApiException? error) =>
-        error is null || error.Code == UnknownPath ? "not all nodes are upgraded" : error.Detail;
+    private static string Explain(WiberApiException? error) => error?.Detail ?? "the cluster is unavailable";
 
     /// <summary>
     /// Whether a node runs from this folder, or will when this machine's cluster is started for the first time.
@@ -240,8 +218,7 @@ public sealed partial class TokenManager(WiberClient client, ClusterConfig? conf
         {
             return (await call().ConfigureAwait(false), null);
         }
-        catch (WiberApiException error) when (mayUseFile
-            && error.Code is WiberErrorCodes.NoLeader or WiberErrorCodes.NotUpgraded or WiberErrorCodes.Forbidden)
+        catch (WiberApiException error) when (mayUseFile && error.Code is WiberErrorCodes.NoLeader or WiberErrorCodes.Forbidden)
         {
             return (null, error);
         }
@@ -262,9 +239,8 @@ public sealed partial class TokenManager(WiberClient client, ClusterConfig? conf
             || config.Nodes.Any(node => LocalCluster.IsLocal(node) && !LocalCluster.IsInstalledElsewhere(node));
     }
 
-    /// <summary>Returns the nodes that lack a new token, and whether a node that reads the file rejects it.</summary>
-    private async Task<(UnconfirmedNode[] Nodes, bool IsRejected)> ConfirmFileAsync(
-        string token, bool onlyReaders, CancellationToken cancellationToken)
+    /// <summary>Returns the nodes that lack a new token.</summary>
+    private async Task<UnconfirmedNode[]> ConfirmFileAsync(string token, bool onlyReaders, CancellationToken cancellationToken)
     {
         using WiberClient holder = client.WithToken(token);
         long start = Stopwatch.GetTimestamp();
@@ -276,14 +252,12 @@ public sealed partial class TokenManager(WiberClient client, ClusterConfig? conf
             // A node that reads this file and is down has the token when it starts.
             NodeConfig[] open =
             [
-                .. config!.Nodes.Where(node => survey.ErrorOf(node) is { Code: not UnknownPath } error
+                .. config!.Nodes.Where(node => survey.ErrorOf(node) is { } error
                     && (ReadsFile(node, survey) ? error.Status is not null : !onlyReaders)),
             ];
             if (open.Length == 0 || Stopwatch.GetElapsedTime(start) >= ReloadTimeout)
             {
-                return (
-                    [.. open.Select(node => new UnconfirmedNode(node.Id, Describe(node, survey.ErrorOf(node)!)))],
-                    open.Any(node => ReadsFile(node, survey) && survey.ErrorOf(node)!.Code == WiberErrorCodes.Unauthorized));
+                return [.. open.Select(node => new UnconfirmedNode(node.Id, Describe(node, survey.ErrorOf(node)!)))];
             }
         }
 
@@ -323,11 +297,8 @@ public sealed partial class TokenManager(WiberClient client, ClusterConfig? conf
     /// <summary>How each node responded to a token: null if it accepts it.</summary>
     private sealed record Survey(Dictionary<Uri, WiberApiException?> Errors)
     {
-        public bool HasOldNode => Errors.Values.Any(error => error?.Code == UnknownPath);
-
         /// <summary>Whether a running node is known to require tokens.</summary>
-        public bool RequiresTokens => Errors.Values.Any(
-            error => error is null or { Status: not null, Code: not (UnknownPath or WiberErrorCodes.TokensDisabled) });
+        public bool RequiresTokens => Errors.Values.Any(error => error is null or { Status: not null, Code: not WiberErrorCodes.TokensDisabled });
 
         public WiberApiException? ErrorOf(NodeConfig node) => Errors.GetValueOrDefault(node.ClientUri);
     }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
@@ -64,6 +65,13 @@ internal sealed class ServiceUpgrade(ServiceManager services, NodeConfig node, A
                 + "service again to downgrade it");
         }
 
+        string? obstacle = before is null ? null : RollingUpgrade.FindObstacle(node.Id, before.Version);
+        obstacle ??= RollingUpgrade.FindObstacle(await ReadStatusesAsync(cancellationToken).ConfigureAwait(false));
+        if (obstacle is not null)
+        {
+            throw SetupException.InvalidInput($"{node.Id} was not upgraded: {obstacle}");
+        }
+
         using var sender = new RequestSender(new WiberClientOptions(), new ConnectionOptions(TrustedAuthority.ClientOptionsOf(services.Config)));
         new BackupSchedule(services).UpdateProgram();
         report($"restarting {Name} with version {version}");
@@ -78,6 +86,20 @@ internal sealed class ServiceUpgrade(ServiceManager services, NodeConfig node, A
         }
 
         return version;
+    }
+
+    /// <summary>Returns the status of each running node, or none if the cluster requires a token that the caller lacks.</summary>
+    private async Task<NodeStatus[]> ReadStatusesAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var client = new WiberClient(services.Config);
+            return (await client.SurveyAsync(skipsDisconnected: false, cancellationToken).ConfigureAwait(false)).Responses;
+        }
+        catch (Exception error) when (error is WiberApiException or SecurityFileException)
+        {
+            return [];
+        }
     }
 
     private async Task WaitUntilReadyAsync(RequestSender sender, TimeSpan timeout, CancellationToken cancellationToken)

@@ -71,8 +71,6 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
         {
             await ServiceTool.SucceedAsync(Control, RestartsOf(node), CancellationToken.None).ConfigureAwait(false);
         }
-
-        StagedProgram.Delete(ReleasedProgramsOf(node));
     }
 
     public override async Task<bool> UninstallAsync(NodeConfig node, CancellationToken cancellationToken)
@@ -85,9 +83,9 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
         RequirePrivileges();
         await StopAsync(node, cancellationToken).ConfigureAwait(false);
         MarkerOf(node).Delete();
-        string[] programs = [ProgramsOf(node), ReleasedProgramsOf(node)];
+        string programs = ProgramsOf(node);
         await ServiceTool.SucceedAsync(Control, ["delete", NameOf(node)], cancellationToken).ConfigureAwait(false);
-        Array.ForEach(programs, StagedProgram.Delete);
+        StagedProgram.Delete(programs);
         return true;
     }
 
@@ -141,13 +139,8 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
     private static partial Regex State();
 
     /// <summary>Only administrators can write under Program Files, so no other user can plant a library next to the program.</summary>
-    private string ProgramsOf(NodeConfig node) => ProgramsUnder(Environment.SpecialFolder.ProgramFiles, node);
-
-    /// <summary>Where releases up to 0.2.0 copied the program.</summary>
-    private string ReleasedProgramsOf(NodeConfig node) => ProgramsUnder(Environment.SpecialFolder.CommonApplicationData, node);
-
-    private string ProgramsUnder(Environment.SpecialFolder folder, NodeConfig node) =>
-        Path.Combine(Environment.GetFolderPath(folder), "Wiber", "services", InstanceOf(node));
+    private string ProgramsOf(NodeConfig node) =>
+        Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.ProgramFiles), "Wiber", "services", InstanceOf(node));
 
     private IEnumerable<string[]> ListCommands(NodeConfig node, bool isNew)
     {

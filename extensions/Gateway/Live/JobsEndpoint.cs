@@ -52,7 +52,7 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
         JobPage page =
             await gateway.Client.SearchJobPagesAsync(text, query["after"], PageSize, SearchRequestsMax, context.RequestAborted);
         await JsonAnswer.WriteAsync(
-            context, new JobViewPage(JobView.Of(page.Jobs, queue: null), page.Next, Warning: page.Warning),
+            context, new JobViewPage(JobView.Of(page.Jobs), page.Next, Warning: page.Warning),
             GatewayJsonContext.Default.JobViewPage);
     }
 
@@ -63,7 +63,7 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
         IQueryCollection query = context.Request.Query;
         JobPage page =
             await gateway.Client.PollJobsAsync(queue, ReadFilter(query), query["after"], PageSize, context.RequestAborted);
-        JobView[] jobs = await DescribeAsync(queue, page.Jobs, context.RequestAborted);
+        JobView[] jobs = JobView.Of(page.Jobs);
         await JsonAnswer.WriteAsync(context, new JobViewPage(jobs, page.Next), GatewayJsonContext.Default.JobViewPage);
     }
 
@@ -78,7 +78,7 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
         JobPage page = filter.Error is null
             ? await gateway.Client.GetRunAsync(run, filter.State, query["after"], PageSize, context.RequestAborted)
             : await ListFailedAsync(filter, query["after"], context.RequestAborted);
-        JobView[] jobs = JobView.Of(page.Jobs, queue: null);
+        JobView[] jobs = JobView.Of(page.Jobs);
         await JsonAnswer.WriteAsync(context, new JobViewPage(jobs, page.Next, page.Run), GatewayJsonContext.Default.JobViewPage);
     }
 
@@ -87,8 +87,7 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
     {
         QueueJob known = await JsonAnswer.ReadAsync(context, GatewayJsonContext.Default.QueueJob, JobBytesMax);
         QueueJob job = await gateway.Client.PollJobAsync(known.Queue, known.ToRange(), context.RequestAborted);
-        JobView[] views = await DescribeAsync(known.Queue, [job], context.RequestAborted);
-        await JsonAnswer.WriteAsync(context, views[0], GatewayJsonContext.Default.JobView);
+        await JsonAnswer.WriteAsync(context, JobView.Of([job])[0], GatewayJsonContext.Default.JobView);
     }
 
     /// <summary><c>POST /live/job-output</c>: reads the record of the job in the body.</summary>
@@ -126,9 +125,6 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
 
         return new JobPage { Jobs = jobs, Run = run };
     }
-
-    private async Task<JobView[]> DescribeAsync(string queue, IReadOnlyList<QueueJob> jobs, CancellationToken cancellationToken) => JobView.Of(
-        jobs, jobs.Any(job => job is { Worker: not null, Client: null }) ? await gateway.Client.GetGroupAsync(queue, cancellationToken) : null);
 }
 
 /// <inheritdoc cref="JobCauseList"/>
@@ -146,7 +142,7 @@ internal sealed record JobView(
 {
     private const int ShortNameCharsMax = 24;
 
-    public static JobView[] Of(IReadOnlyList<QueueJob> jobs, GroupDescription? queue)
+    public static JobView[] Of(IReadOnlyList<QueueJob> jobs)
     {
         string[] names = [.. jobs.Select(JobNames.Of)];
         return
@@ -155,7 +151,7 @@ internal sealed record JobView(
                 job,
                 name,
                 JobNames.Shorten(name, ShortNameCharsMax, names),
-                queue?.WorkerOf(job) ?? job.WorkerLabel,
+                job.WorkerLabel,
                 job.Time,
                 job.LastError is { } error ? JobError.Summarize(error) : null,
                 job.CanRetry,

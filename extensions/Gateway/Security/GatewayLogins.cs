@@ -92,13 +92,13 @@ internal sealed class GatewayLogins : IAsyncDisposable
         }
         catch (WiberApiException error)
         {
-            // Nodes that do not require tokens, or are too old to say so, might not enforce the limits of one.
-            if (error.Status is StatusCodes.Status409Conflict or StatusCodes.Status404NotFound && (known ?? ofFile) is { IsUnrestricted: false })
+            // Nodes that do not require tokens do not enforce the limits of one.
+            if (error.Status == StatusCodes.Status409Conflict && (known ?? ofFile) is { IsUnrestricted: false })
             {
                 return null;
             }
 
-            // The nodes are down, do not require tokens, or run a release in which the file alone decides.
+            // The nodes are down, or do not require tokens.
             if (known is not null && (known.Source == TokenDescription.InCluster || _file is null))
             {
                 return known.ExpiresAt <= DateTimeOffset.UtcNow ? null : known;

@@ -168,8 +168,6 @@ public sealed class ClusterCheckTests
     [Theory]
     [InlineData(false, 99, FindingSeverity.Warning)]
     [InlineData(true, 9, FindingSeverity.Ok)]
-    [InlineData(null, 99, FindingSeverity.Ok)]
-    [InlineData(null, 9, FindingSeverity.Warning)]
     public void A_node_that_reports_whether_it_counts_as_margin_decides_it(bool? counts, long freeBytes, FindingSeverity severity)
     {
         NodeAnswer[] nodes = Three();
@@ -575,7 +573,7 @@ public sealed class ClusterCheckTests
         Version = node.Version,
         Disk = node.Disk,
         Health = node.Health,
-        CountsAsMargin = node.CountsAsMargin,
+        CountsAsMargin = node.CountsAsMargin ?? (node.Disk is null || node.Disk.FreeBytes >= node.Disk.ReserveBytes),
         RecoveryWait = node.RecoveryWait,
         LogWriteMs = node.LogWriteMs,
         FailingJobs = node.FailingJobs,

@@ -65,7 +65,7 @@ internal static class QueueLoss
         }
         catch (Exception error) when (error is WiberApiException or OperationCanceledException)
         {
-            // A queue without a policy, a missing right, an older release, or a cluster that the deletion will report as down.
+            // A queue without a policy, a missing right, or a cluster that the deletion will report as down.
         }
     }
 }

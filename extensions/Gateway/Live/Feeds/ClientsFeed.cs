@@ -33,12 +33,9 @@ internal sealed class ClientsFeed(GatewayContext gateway) : ILiveFeed
             ClientList list = await gateway.Poller.GetClientsAsync(node.ClientUri, cancellationToken);
             return new NodeClients(node.Id, list.Count, [.. list.Clients.TakeLast(ClientsMax).Reverse()], null);
         }
-        catch (WiberApiException error)
+        catch (WiberApiException)
         {
-            string problem = error.Code == "unknown_path"
-                ? "runs an older release, which does not report its clients"
-                : "is not responding";
-            return new NodeClients(node.Id, 0, [], problem);
+            return new NodeClients(node.Id, 0, [], "is not responding");
         }
     }
 

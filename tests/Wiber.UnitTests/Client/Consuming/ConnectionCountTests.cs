@@ -97,24 +97,20 @@ public sealed class ConnectionCountTests(SingleNode node) : IClassFixture<Single
         await Task.WhenAll(others);
     }
 
-    [Theory]
-    [InlineData("0.4.0", false)]
-    [InlineData("0.4.1", true)]
-    public async Task With_an_older_node_each_partition_has_its_own_long_poll(string reportedVersion, bool triesRoute)
+    [Fact]
+    public async Task Through_a_proxy_without_the_shared_poll_each_partition_has_its_own_long_poll()
     {
-        string status = $$"""{"node":"n1","role":"leader","term":1,"commitIndex":1,"appliedIndex":1,"version":"{{reportedVersion}}"}""";
-        await using FakeApiNode proxy = await StartProxyAsync(context =>
-            context.Request.Path == "/v1/status" ? FakeApiNode.JsonAsync(context, status)
-            : context.Request.Path == WaitRequest.Path ? FakeApiNode.ProblemAsync(context, 404, "unknown_path")
+        await using FakeApiNode proxy = await StartProxyAsync(context => context.Request.Path == WaitRequest.Path
+            ? FakeApiNode.ProblemAsync(context, 404, "unknown_path")
             : null);
 
         await ConsumeAsync(
             proxy,
-            $"older-{triesRoute}",
+            "unshared",
             () => proxy.Requests.Where(each => each.Target.Contains("waitMs=2000&partition", StringComparison.Ordinal))
                 .DistinctBy(each => each.Target).Count() >= Reads);
 
-        Assert.Equal(triesRoute, _sharedReads > 0);
+        Assert.True(_sharedReads > 0);
     }
 
     [Fact]

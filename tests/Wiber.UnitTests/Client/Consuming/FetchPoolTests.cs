@@ -15,7 +15,6 @@ public sealed class FetchPoolTests : IWaitRoute
     private readonly ManualClock _clock = new();
     private readonly Channel<Poll> _polls = Channel.CreateUnbounded<Poll>();
     private readonly FetchPool _pool;
-    private bool _isSupported = true;
 
     public FetchPoolTests() => _pool = new FetchPool(new SharedPoll(this, _clock), _clock);
 
@@ -112,17 +111,11 @@ public sealed class FetchPoolTests : IWaitRoute
     }
 
     [Fact]
-    public async Task A_filter_is_omitted_until_a_node_supports_it_and_its_cursor_then_advances()
+    public async Task The_cursor_of_a_filtered_read_advances()
     {
         var read = new WaitedRead("t", 1, "7~1-0") { Filter = "key=a" };
-        Task<bool> rejected = JoinAsync(read);
-        (await NextPollAsync()).SetException(new WiberApiException("invalid_argument", 400, "unknown field"));
-        await rejected;
-        _clock.Advance(TimeSpan.FromSeconds(1));
         _ = JoinAsync(read);
 
-        await RespondAsync(read with { Filter = null }, cursors: null);
-        await RespondAsync(read with { Filter = null }, cursors: []);
         await RespondAsync(read, new() { ["t"] = "7~0-3.1-9" });
         await RespondAsync(read with { Cursor = "7~1-9" }, cursors: []);
 
@@ -152,11 +145,11 @@ public sealed class FetchPoolTests : IWaitRoute
     }
 
     [Fact]
-    public async Task An_upgrade_of_the_cluster_is_noticed()
+    public async Task A_missing_route_is_tried_again_after_a_while()
     {
-        _isSupported = false;
-        Assert.False(await JoinAsync(new WaitedRead("t", 0)));
-        _isSupported = true;
+        Task<bool> first = JoinAsync(new WaitedRead("t", 0));
+        (await NextPollAsync()).SetException(new WiberApiException("unknown_path", 404, "unknown path"));
+        Assert.False(await first);
         Assert.False(await JoinAsync(new WaitedRead("t", 0)));
 
         _clock.Advance(TimeSpan.FromMilliseconds(SharedPoll.UnsupportedMs));
@@ -181,8 +174,6 @@ public sealed class FetchPoolTests : IWaitRoute
 
         await next.WaitAsync(Deadline);
     }
-
-    Task<bool> IWaitRoute.IsSupportedAsync() => Task.FromResult(_isSupported);
 
     Task<WaitResponse> IWaitRoute.WaitAsync(WaitRequest reads, TimeSpan wait)
     {

@@ -78,27 +78,6 @@ public sealed class JobStartTests(SingleNode node) : IClassFixture<SingleNode>, 
     }
 
     [Fact]
-    public async Task A_job_has_its_offset_even_if_an_older_node_uses_the_acks_of_the_topic()
-    {
-        await _client.CreateQueueAsync(_queue);
-        await using FakeApiNode proxy = await FakeApiNode.StartAsync((context, body) =>
-        {
-            if (context.Request.Path == $"/v1/queues/{_queue}/jobs")
-            {
-                (context.Request.Path, context.Request.QueryString) = ($"/v1/topics/{_queue}/messages", new QueryString("?acks=leader"));
-            }
-
-            return FakeApiNode.ForwardAsync(context, body, node.Http);
-        });
-        using var client = new WiberClient([proxy.Uri], LongTimeouts.Client);
-
-        JobHandle job = await client.StartJobAsync(_queue, "x");
-
-        Assert.True(job.Published is { Offset: 0, Duplicate: false });
-        Assert.Equal(1, (await _client.PublishAsync(_queue, "next")).Offset);
-    }
-
-    [Fact]
     public async Task A_start_that_is_stored_after_the_deletion_of_its_queue_is_rejected()
     {
         await _client.CreateQueueAsync(_queue);

@@ -41,13 +41,11 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
         Assert.Equal(["cancelled", "cancelled", "waiting"], (await woken).Jobs.Select(job => job.State));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Outputs_arrive_in_input_order_and_only_an_older_node_needs_a_request_for_each(bool isOlderNode)
+    [Fact]
+    public async Task Outputs_arrive_in_input_order_without_a_request_for_each()
     {
         JobRange[] jobs = [.. Enumerable.Reverse(await StartAsync(300))];
-        await using FakeApiNode proxy = await StartProxyAsync(isOlderNode);
+        await using FakeApiNode proxy = await StartProxyAsync();
         using var reader = new WiberClient([proxy.Uri], LongTimeouts.Client);
         Task<List<(QueueJob Job, JobOutput? Output)>> received =
             reader.ReceiveJobsAsync(_queue, jobs, _deadline.Token).ToListAsync().AsTask();
@@ -56,12 +54,11 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
 
         Assert.Equal(jobs.Select(job => $"done row {job.Offset}\n"),
             (await received).Select(each => $"{each.Job.State} {each.Output?.GetText()}"));
-        Assert.Equal(
-            isOlderNode ? jobs.Length : 0, _requests.Count(path => path.Contains("/messages", StringComparison.Ordinal)));
+        Assert.DoesNotContain(_requests, path => path.Contains("/messages", StringComparison.Ordinal));
 
         // A long poll for the last job includes its output too, and can time out any number of times.
         int batches = _requests.Count(path => path.EndsWith("?waitMs=0&output=true", StringComparison.Ordinal));
-        Assert.InRange(batches, isOlderNode ? 0 : 1, 2);
+        Assert.InRange(batches, 1, 2);
     }
 
     [Fact]
@@ -70,7 +67,7 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
         JobRange[] jobs = await StartAsync(12);
         await using GroupConsumer worker = await WorkAsync(job => job.WriteOutput(new string('x', 400_000)));
         await _client.WaitForJobsAsync(_queue, jobs, null, _deadline.Token);
-        await using FakeApiNode proxy = await StartProxyAsync(isOlderNode: false);
+        await using FakeApiNode proxy = await StartProxyAsync();
         using var reader = new WiberClient([proxy.Uri], LongTimeouts.Client);
 
         var batches = new List<int>();
@@ -141,18 +138,14 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
         Assert.Equal((3, 3L, "cancelled"), (Assert.Single(woken.Indexes!), woken.Jobs[0].Offset, woken.Jobs[0].State));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Callers_share_their_requests_unless_the_node_is_older_and_each_gets_its_own_output(bool isOlderNode)
+    [Fact]
+    public async Task Callers_share_their_requests_and_each_gets_its_own_output()
     {
-        JobRange[] jobs = await StartAsync(isOlderNode ? 30 : 1_200);
+        JobRange[] jobs = await StartAsync(1_200);
         await using FakeApiNode proxy = await FakeApiNode.StartAsync((context, body) =>
         {
             _requests.Enqueue(context.Request.QueryString.Value ?? "");
-            return isOlderNode && context.Request.Query.ContainsKey("watch")
-                ? FakeApiNode.ProblemAsync(context, 400, "invalid_argument")
-                : FakeApiNode.ForwardAsync(context, body, node.Http);
+            return FakeApiNode.ForwardAsync(context, body, node.Http);
         });
         using var reader = new WiberClient([proxy.Uri], LongTimeouts.Client);
         Task<(QueueJob Job, JobOutput? Output)>[] waits =
@@ -163,14 +156,14 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
         Assert.Equal(jobs.Select(job => $"row {job.Offset}\n"), (await Task.WhenAll(waits)).Select(each => each.Output?.GetText()));
         int ownPolls = _requests.Count(query => query.StartsWith("?waitMs=", StringComparison.Ordinal)
             && !query.StartsWith("?waitMs=0", StringComparison.Ordinal) && !query.Contains("watch=", StringComparison.Ordinal));
-        Assert.True(isOlderNode || ownPolls == 0, $"{ownPolls} waits had a long poll of their own");
+        Assert.True(ownPolls == 0, $"{ownPolls} waits had a long poll of their own");
     }
 
     [Fact]
     public async Task A_wait_that_joins_a_shared_poll_ends_with_its_job_and_needs_no_timeout()
     {
         JobRange[] jobs = await StartAsync(2);
-        await using FakeApiNode proxy = await StartProxyAsync(isOlderNode: false);
+        await using FakeApiNode proxy = await StartProxyAsync();
         using var reader = new WiberClient([proxy.Uri], LongTimeouts.Client);
         Task<JobPage?> WaitAsync(JobRange job) => reader.SharedJobPolls.TryWaitAsync(_queue, job, false, 5 * Minute, _deadline.Token);
 
@@ -187,7 +180,7 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
     public async Task An_invalid_position_fails_only_its_own_wait()
     {
         JobRange[] jobs = await StartAsync(1);
-        await using FakeApiNode proxy = await StartProxyAsync(isOlderNode: false);
+        await using FakeApiNode proxy = await StartProxyAsync();
         using var reader = new WiberClient([proxy.Uri], LongTimeouts.Client);
         Task<IReadOnlyList<QueueJob>> valid = reader.WaitForJobsAsync(_queue, jobs, null, _deadline.Token);
 
@@ -240,15 +233,9 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
         return worker;
     }
 
-    private Task<FakeApiNode> StartProxyAsync(bool isOlderNode) => FakeApiNode.StartAsync((context, body) =>
+    private Task<FakeApiNode> StartProxyAsync() => FakeApiNode.StartAsync((context, body) =>
     {
         _requests.Enqueue(context.Request.Path + context.Request.QueryString);
-        if (isOlderNode && context.Request.Path.Value!.EndsWith("/status", StringComparison.Ordinal)
-            && context.Request.QueryString.HasValue)
-        {
-            context.Request.QueryString = new QueryString("?unknown=1");
-        }
-
         return FakeApiNode.ForwardAsync(context, body, node.Http);
     });
 }

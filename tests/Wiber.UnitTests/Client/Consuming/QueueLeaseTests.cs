@@ -247,57 +247,6 @@ public sealed class QueueLeaseTests
     }
 
     [Fact]
-    public async Task An_older_node_is_named_as_the_reason_why_queues_and_pausing_fail()
-    {
-        await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => HttpMethods.IsPut(context.Request.Method)
-            ? FakeApiNode.ProblemAsync(context, 400, "invalid_argument")
-            : context.Request.Path == "/v1/status" ? FakeApiNode.VersionAsync(context, 2)
-            : FakeApiNode.ProblemAsync(context, 404, "unknown_path"));
-        using var client = new WiberClient([node.Uri], _clock.Options);
-
-        WiberApiException join = await Assert.ThrowsAsync<WiberApiException>(() => GroupConsumer.JoinAsync(client, "q", Options));
-        WiberApiException pause = await Assert.ThrowsAsync<WiberApiException>(() => client.PauseGroupAsync("q"));
-
-        Assert.EndsWith("does not support queue mode; upgrade all nodes", join.Detail, StringComparison.Ordinal);
-        Assert.EndsWith("does not support pausing a group; upgrade all nodes", pause.Detail, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task A_postponement_that_an_older_node_rejects_uses_no_attempt()
-    {
-        var result = new TaskCompletionSource<LeaseRequest>();
-        await using FakeApiNode node = await FakeApiNode.StartAsync(async (context, body) =>
-        {
-            await Task.Delay(20);
-            if (!context.Request.Path.Value!.EndsWith("/leases", StringComparison.Ordinal))
-            {
-                await FakeApiNode.JsonAsync(context, Assignment);
-                return;
-            }
-
-            LeaseRequest request = JsonSerializer.Deserialize(body, WiberJsonContext.Default.LeaseRequest)!;
-            if (request.Released is [{ DelayMs: not null }])
-            {
-                await FakeApiNode.ProblemAsync(context, 400, "invalid_argument");
-                return;
-            }
-
-            if (request.Max == 0)
-            {
-                result.TrySetResult(request);
-            }
-
-            await RespondAsync(context, 7, hasJob: request.After == 0);
-        });
-        using var client = new WiberClient([node.Uri], _clock.Options);
-        await using GroupConsumer worker = await GroupConsumer.JoinAsync(client, "q", Options);
-
-        _ = worker.HandleAsync((job, stop) => Task.Run(() => job.Postpone(TimeSpan.FromMilliseconds(10)), stop));
-
-        Assert.NotNull((await result.Task.WaitAsync(TimeSpan.FromSeconds(60))).Released);
-    }
-
-    [Fact]
     public async Task A_client_of_Apache_Kafka_rejects_queue_mode()
     {
         await using FakeApiNode bridge = await FakeApiNode.StartAsync((context, _) => FakeApiNode.JsonAsync(context, Assignment));

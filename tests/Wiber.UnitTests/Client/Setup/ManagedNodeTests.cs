@@ -5,6 +5,7 @@ using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 using Wiber.Client.Services;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Client.Failover;
 using Wiber.UnitTests.Client.Processes;
 
 namespace Wiber.UnitTests.Client.Setup;
@@ -124,6 +125,23 @@ public sealed class ManagedNodeTests(SingleNode ready) : IClassFixture<SingleNod
         NodePidFile.Delete(node.DataDirectory);
         (process with { Version = "1.2.3" }).Write(next.DataDirectory);
         Assert.Equal("1.2.3", await UpgradeAsync());
+    }
+
+    [LinuxFact]
+    public async Task An_upgrade_of_a_running_cluster_below_version_9_names_the_remedy_and_restarts_nothing()
+    {
+        using var system = new FakeSystem();
+        await using FakeApiNode old = await FakeApiNode.StartAsync((context, _) => FakeApiNode.VersionAsync(context, 8));
+        SystemdServices services = Define(CreateConfig(system, old.Uri.Port), system.UserPlace);
+        Task<string> UpgradeAsync() => CreateUpgrade(system, services).RunAsync(ServiceUpgrade.TimeoutDefault, default);
+
+        await AssertFailsAsync(UpgradeAsync, "the cluster has version 8, but a rolling upgrade requires version 9 (release 0.8); stop all nodes");
+
+        using var running = new FakeNode(FakeNode.Runs);
+        string folder = Directory.CreateDirectory(services.Config.Nodes[0].DataDirectory).FullName;
+        ((await StartAsync(running)) with { Version = "0.7.0" }).Write(folder);
+        await AssertFailsAsync(UpgradeAsync, "n1 runs 0.7.0, but a rolling upgrade requires release 0.8; stop all nodes");
+        Assert.Throws<FileNotFoundException>(() => system.CallsOf("systemctl"));
     }
 
     [LinuxFact]

@@ -51,7 +51,7 @@ public sealed class JobRecordTests(SingleNode node) : IClassFixture<SingleNode>
         async Task<JobDetailPage> OpenAsync(QueueJob opened)
         {
             var events = new EventQueue();
-            var page = new JobDetailPage(opened, null, TimeZoneInfo.Utc) { Following = new Effect.FollowJob(opened) };
+            var page = new JobDetailPage(opened, TimeZoneInfo.Utc) { Following = new Effect.FollowJob(opened) };
             Task following = JobEffects.FollowAsync(client, events, page.Following, default, deadline.Token);
             while (page.Following is not null)
             {

@@ -1,6 +1,6 @@
 // The output of an open job: its lines as it prints them, and its record after it has ended.
 
-import { ApiError, get, path, post, query } from '../core/api.js';
+import { get, path, post, query } from '../core/api.js';
 import { h, setHidden, setText } from '../core/dom.js';
 import { Poll } from '../core/poll.js';
 
@@ -58,23 +58,14 @@ export function outputBlock() {
    */
   async function readLines(signal) {
     const { topic, topicNumber, partition, offset } = job;
-    try {
-      const page = await get(path`/v1/groups/${job.queue}/jobs/lines` + query({ topic, topicNumber, partition, offset, after, waitMs }), signal);
-      signal.throwIfAborted();
+    const page = await get(path`/v1/groups/${job.queue}/jobs/lines` + query({ topic, topicNumber, partition, offset, after, waitMs }), signal);
+    signal.throwIfAborted();
 
-      // A hidden tab draws no frames, so the lines are added here.
-      append(page.lines);
-      after = page.next;
-      job = after === null ? { ...job, ...page.job } : job;
-      return after === null ? job : null;
-    } catch (error) {
-      // An older leader has only records.
-      if (error instanceof ApiError && error.code === 'unknown_path') {
-        return job;
-      }
-
-      throw error;
-    }
+    // A hidden tab draws no frames, so the lines are added here.
+    append(page.lines);
+    after = page.next;
+    job = after === null ? { ...job, ...page.job } : job;
+    return after === null ? job : null;
   }
 
   /**

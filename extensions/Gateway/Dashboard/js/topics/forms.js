@@ -56,16 +56,8 @@ export async function emptyTopic(button, topic, changed) {
     action: 'Delete all messages',
   });
   if (isSure) {
-    await perform(button, () => removeMessages(topic.topic), () => `emptied ${topic.topic}`);
+    await perform(button, () => remove(path`/v1/topics/${topic.topic}/messages`), () => `emptied ${topic.topic}`);
     changed();
-  }
-}
-
-async function removeMessages(topic) {
-  try {
-    await remove(path`/v1/topics/${topic}/messages`);
-  } catch (error) {
-    throw error.code === 'method_not_allowed' ? new Error('the leader runs an older release, which cannot empty topics; update all nodes') : error;
   }
 }
 

@@ -26,7 +26,7 @@ export function keptText({ retentionMs, retentionBytes, retentionMessages, clean
 /**
  * What the fields of a form say, as the API takes it.
  * @param {{ partitions: string, time: string, size: string, messages: string, largest: string, acks: string, cleanup?: string }} values
- * @param {string} [before] the topic's current cleanup. Only a change is sent, because older nodes reject the fields.
+ * @param {string} [before] the topic's current cleanup. Only a change is sent.
  */
 export function readSettings({ partitions, time, size, messages, largest, acks, cleanup }, before = '') {
   const settings = {
