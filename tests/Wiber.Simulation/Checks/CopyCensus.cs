@@ -33,8 +33,12 @@ internal sealed class CopyCensus(IReadOnlyList<SimulatedNode> nodes, SafetyCheck
     /// <summary>The entries whose loss an operator has accepted, which every node may then drop.</summary>
     public HashSet<LogEnd> Accepted { get; } = [];
 
-    /// <summary>Whether no member has an intact copy of an entry.</summary>
-    public bool IsLost(LogEnd entry) => FindLost([entry]).Any();
+    /// <summary>Whether an election must respect a node's copies. It waits for voters and joiners, but not for a learner.</summary>
+    public static bool CountsForElection(IEnumerable<Membership> inForce, string node, bool isUp) =>
+        inForce.Any(members => members.FindName(node) is { } member && (isUp || member.Role != MemberRole.Learner));
+
+    /// <summary>Whether no member has an intact copy of an entry, except for learners that do not serve.</summary>
+    public bool IsLost(LogEnd entry) => FindLost([entry], node => CountsForElection(checker.MembershipsInForce, node.Name, node.IsUp)).Any();
 
     /// <summary>Checks that a start or a repair has left a copy of each committed entry that the node had.</summary>
     public void CheckKept(SimulatedNode node, IEnumerable<LogEnd> before)
@@ -78,10 +82,13 @@ internal sealed class CopyCensus(IReadOnlyList<SimulatedNode> nodes, SafetyCheck
 
     private SimulatedNode NodeOf(NodeId id) => nodes[NodeProfile.NumberOf(id.Value)];
 
+    private IEnumerable<LogEnd> FindLost(IEnumerable<LogEnd> entries) =>
+        FindLost(entries, node => checker.MembershipsInForce.Any(each => each.FindName(node.Name) is not null));
+
     /// <summary>An entry that a member has removed from its log lives on in that member's state and archive.</summary>
-    private IEnumerable<LogEnd> FindLost(IEnumerable<LogEnd> entries)
+    private IEnumerable<LogEnd> FindLost(IEnumerable<LogEnd> entries, Func<SimulatedNode, bool> counts)
     {
-        SimulatedNode[] members = [.. nodes.Where(node => checker.MembershipsInForce.Any(each => each.FindName(node.Name) is not null))];
+        SimulatedNode[] members = [.. nodes.Where(counts)];
         LogIndex removed = members.Select(node => node.Record.Previous.Index).DefaultIfEmpty().Max();
         return entries.Where(entry => entry.Index > removed).Except(members.SelectMany(node => node.IntactEntries));
     }
