@@ -3,6 +3,7 @@ using Wiber.Trials;
 using Wiber.Trials.Corruptions;
 using Wiber.Trials.Endurance;
 using Wiber.Trials.Endurance.Clients;
+using Wiber.Trials.KilledSamples;
 using Wiber.Trials.Links;
 using Wiber.Trials.Transactions;
 using Wiber.Trials.Workers;
@@ -28,6 +29,8 @@ return args switch
         messages: Number([.. rest.Take(1)], 1_000_000), brokers: rest.ElementAtOrDefault(1)),
     ["mirror-speed", var before, var after, .. var rest] => await MirrorSpeedTrial.RunAsync(before, after, Number(rest, 1_000_000)),
     ["sample", var folder] => await SampleFolder.MakeAsync(folder),
+    ["killed-sample", var node, var version, var folder] when int.TryParse(version, out int clusterVersion) =>
+        await KilledSampleTrial.RunAsync(node, clusterVersion, folder),
     ["histories", .. var rest] when HistoriesOptions.Parse(rest) is { } options => await HistoriesTrial.RunAsync(options),
     ["endurance", "--check", var folder] => EnduranceReport.Write(folder),
     ["endurance", .. var rest] when EnduranceOptions.Parse(rest) is { } options => await EnduranceTrial.RunAsync(options),
@@ -102,6 +105,9 @@ static int Usage()
                                  MESSAGES (1,000,000) mirrored by the programs OLD and NEW in turns, to a Wiber cluster and to its
                                  Kafka port: NEW is not slower
           sample FOLDER          makes a node's folder and a backup with the sample data, for tests/Wiber.ClusterTests/Samples
+          killed-sample NODE VERSION FOLDER
+                                 records three killed nodes and a backup with unapplied entries, with the program NODE of any
+                                 release, whose cluster version is VERSION
           endurance [--minutes N] [--seed N] [--upgrade-from FOLDER] [--out FOLDER] [--lose-job]
                     [--rate MBIT] [--delay MS] [--loss PERCENT]
                                  three hosts with TLS and tokens under every load and event for N (120) minutes: nothing is lost,

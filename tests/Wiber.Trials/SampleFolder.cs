@@ -14,7 +14,7 @@ namespace Wiber.Trials;
 /// </summary>
 internal static class SampleFolder
 {
-    private static readonly string[] OfTheProcess = ["node.lock", "node.pid", "owner", "logs", "spare", "spare-archive"];
+    public static IReadOnlyList<string> OfTheProcess { get; } = ["node.lock", "node.pid", "owner", "logs", "spare", "spare-archive"];
 
     public static async Task<int> MakeAsync(string folder)
     {
