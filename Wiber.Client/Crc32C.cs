@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics.X86;
@@ -7,8 +6,7 @@ using System.Runtime.Intrinsics.X86;
 namespace Wiber.Client;
 
 /// <summary>Computes CRC-32C (Castagnoli, RFC 3720 appendix B.4), the checksum of every Wiber record, batch and file.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Crc32C
+internal static class Crc32C
 {
     /// <summary>
     /// Bytes of a lane. The processor's instruction takes three cycles, and another one can begin in each: so three lanes that lie

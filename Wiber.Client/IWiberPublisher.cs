@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Wiber.Client.Api;
 
 namespace Wiber.Client;
@@ -6,7 +5,6 @@ namespace Wiber.Client;
 #pragma warning disable RS0026 // The overloads are those of WiberClient.
 
 /// <summary>Defines the publishing methods of <see cref="WiberClient"/>, so that tests can substitute them.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IWiberPublisher
 {
     /// <inheritdoc cref="WiberClient.PublishAsync(string, OutgoingMessage, Acks?, int?, CancellationToken)"/>

@@ -1,10 +1,8 @@
-using System.ComponentModel;
 using Wiber.Client.Api;
 
 namespace Wiber.Client;
 
 /// <summary>Defines the reading methods of <see cref="WiberClient"/>, so that tests can substitute them.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IWiberReader
 {
     /// <inheritdoc cref="WiberClient.FetchAsync"/>

@@ -1,10 +1,8 @@
-using System.ComponentModel;
 using Wiber.Client.Api;
 
 namespace Wiber.Client;
 
 /// <summary>Defines the request-reply methods of <see cref="WiberClient"/>, so that tests can substitute them.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IWiberRequestClient
 {
     /// <inheritdoc cref="WiberClient.RequestAsync"/>

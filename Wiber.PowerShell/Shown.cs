@@ -101,6 +101,9 @@ public static class Shown
     /// <summary>A size with its unit; empty if it is unknown.</summary>
     public static string Size(long? bytes) => bytes is { } known ? Quantity.RoughBytes(known) : "";
 
+    /// <summary>A line of a log, with its control characters escaped.</summary>
+    public static string Line(string? text) => TerminalText.Escape(text ?? "");
+
     /// <summary>A part of a message that may be text or bytes.</summary>
     public static string Part(object? value) =>
         Argument.Base(value) is byte[] bytes ? $"base64:{Convert.ToBase64String(bytes)}" : value?.ToString() ?? "";

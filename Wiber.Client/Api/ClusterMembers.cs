@@ -91,14 +91,14 @@ public sealed record NewNode
 }
 
 /// <summary>Specifies the target of a leadership transfer.</summary>
-public sealed record LeaderMove
+internal sealed record LeaderMove
 {
     /// <summary>Gets the ID of the target node, or null for the most up-to-date follower.</summary>
     public string? Node { get; init; }
 }
 
 /// <summary>Represents the result of a leadership transfer.</summary>
-public sealed record LeaderAnswer
+internal sealed record LeaderAnswer
 {
     /// <summary>Gets the ID of the new leader.</summary>
     public required string Leader { get; init; }
@@ -112,7 +112,7 @@ public sealed record LeaderAnswer
 /// node from all peers.
 /// </summary>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-public sealed record IsolationRequest
+internal sealed record IsolationRequest
 {
     /// <summary>Gets the IDs of the peers, or null for all peers, including those added later.</summary>
     public IReadOnlyList<string>? Peers { get; init; }

@@ -133,7 +133,7 @@ public sealed record DeadLetter
 }
 
 /// <summary>Defines the names of the dead-letter headers, which follow the sender's headers.</summary>
-public static class DeadLetterHeaders
+internal static class DeadLetterHeaders
 {
     /// <summary>
     /// On a republished message, the group that dead-lettered it. Other groups skip the message, because they have already

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
@@ -66,7 +65,7 @@ public sealed record Message
 
     /// <summary>
     /// Gets a value indicating whether the sender assigned an <see cref="Id"/> that has the form of a
-    /// <see cref="DefaultMessageId"/>, such as <c>4711.1</c>. It is false for IDs of any other form.
+    /// <c>DefaultMessageId</c>, such as <c>4711.1</c>. It is false for IDs of any other form.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IdIsExplicit
@@ -365,7 +364,7 @@ public sealed record Message
 /// Copies a JSON payload verbatim. Reencoding it would fail on an unpaired surrogate such as <c>"\ud800"</c>, which JSON allows
 /// but UTF-8 cannot represent.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+/// <remarks>It is public because an application's own source-generated JSON context must create it.</remarks>
 public sealed class PayloadConverter : JsonConverter<JsonElement>
 {
     public override JsonElement Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>

@@ -1,7 +1,7 @@
 namespace Wiber.Client.Api;
 
 /// <summary>Represents the TLS certificate that a node presents to clients and peers.</summary>
-public sealed record NodeCertificate
+internal sealed record NodeCertificate
 {
     /// <summary>Gets the node ID.</summary>
     public required string Node { get; init; }
@@ -14,7 +14,7 @@ public sealed record NodeCertificate
 }
 
 /// <summary>Represents a request to replace a node's certificate.</summary>
-public sealed record CertificateUpdate
+internal sealed record CertificateUpdate
 {
     /// <summary>Gets the new certificate in PEM format, followed by any intermediates. It must be for the node's current key.</summary>
     public required string Pem { get; init; }

@@ -36,7 +36,7 @@ public sealed record TransactionPartition
 }
 
 /// <summary>Represents the response to <c>GET /v1/transactions</c>.</summary>
-public sealed record OpenTransactionList
+internal sealed record OpenTransactionList
 {
     /// <summary>Gets the open transactions, the oldest first.</summary>
     public required IReadOnlyList<OpenTransaction> Transactions { get; init; }

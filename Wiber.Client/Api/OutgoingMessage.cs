@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
@@ -77,7 +76,7 @@ public sealed record OutgoingMessage
     public ClockOffset? Clock { get; init; }
 
     /// <summary>
-    /// Gets the delay before delivery, at most <see cref="PlannedDelivery.DelayMax"/>. Null or 0 delivers immediately. A
+    /// Gets the delay before delivery, at most <c>PlannedDelivery.DelayMax</c>. Null or 0 delivers immediately. A
     /// delayed message is acknowledged when it is stored, not when it is delivered.
     /// </summary>
     public TimeSpan? Delay { get; init; }
@@ -112,7 +111,7 @@ public sealed record OutgoingMessage
 
     /// <summary>
     /// Creates a copy of a stored message with all the values that its sender set, including the ID. An ID that the node derived
-    /// is made unique; see <see cref="DefaultMessageId.ForCopy"/>.
+    /// is made unique; see <c>DefaultMessageId.ForCopy</c>.
     /// </summary>
     /// <exception cref="FormatException">The payload is marked as base64 but is not valid base64.</exception>
     public static OutgoingMessage Copy(Message message)
@@ -346,8 +345,7 @@ public sealed record BatchPublishAnswer
 }
 
 /// <summary>Determines how a payload is represented in JSON, based on its content type.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class PayloadForm
+internal static class PayloadForm
 {
     /// <summary>
     /// The maximum nesting depth of a JSON payload. Nodes return deeper payloads as bytes, because many JSON parsers have a

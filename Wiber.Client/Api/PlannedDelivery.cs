@@ -9,7 +9,7 @@ namespace Wiber.Client.Api;
 /// final key, payload and headers, followed by headers that store these properties (<see cref="PlannedDeliveryHeaders"/>). To
 /// cancel the delivery, delete the message from that topic.
 /// </summary>
-public sealed record PlannedDelivery
+internal sealed record PlannedDelivery
 {
     /// <summary>The topic in which delayed messages wait. The cluster creates it automatically.</summary>
     public const string WaitingTopic = "wiber.delayed";
@@ -88,7 +88,7 @@ public sealed record PlannedDelivery
 }
 
 /// <summary>Defines the names of the headers that a delayed message has while it waits.</summary>
-public static class PlannedDeliveryHeaders
+internal static class PlannedDeliveryHeaders
 {
     /// <summary>The destination topic. This is the first delivery header.</summary>
     public const string Topic = "wiber-delayed-topic";

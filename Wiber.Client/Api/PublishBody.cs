@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -224,8 +223,7 @@ public sealed record RelayRequest
 }
 
 /// <summary>Converts timestamps to and from RFC 3339 text in UTC with microsecond precision.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TimestampConverter : JsonConverter<DateTimeOffset>
+internal sealed class TimestampConverter : JsonConverter<DateTimeOffset>
 {
     private const string Format = "yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'";
 

@@ -5,7 +5,7 @@ namespace Wiber.Client.Api;
 
 /// <summary>
 /// Represents the destination and deadline for the reply to a request. They are stored in the request's headers
-/// (<see cref="ReplyHeaders"/>), so any client can send requests and replies.
+/// (<c>ReplyHeaders</c>), so any client can send requests and replies.
 /// </summary>
 public sealed record ReplyAddress
 {
@@ -62,7 +62,7 @@ public sealed record ReplyAddress
 }
 
 /// <summary>Defines the names of the request-reply headers.</summary>
-public static class ReplyHeaders
+internal static class ReplyHeaders
 {
     /// <summary>On a request, the reply topic.</summary>
     public const string ReplyTo = "reply-to";

@@ -56,4 +56,4 @@ public sealed record StorageStatus
 
 /// <summary>Represents the response to a request to reclaim space.</summary>
 /// <param name="Index">The log index of the request. See <see cref="StorageStatus.ReclaimedIndex"/>.</param>
-public sealed record ReclaimResponse(long Index);
+internal sealed record ReclaimResponse(long Index);

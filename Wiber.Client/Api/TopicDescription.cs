@@ -91,7 +91,7 @@ public sealed record TopicDescription
 }
 
 /// <summary>Represents the topics of a cluster.</summary>
-public sealed record TopicList
+internal sealed record TopicList
 {
     /// <summary>Gets the topics.</summary>
     public required IReadOnlyList<TopicDescription> Topics { get; init; }

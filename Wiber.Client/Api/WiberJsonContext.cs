@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text.Json.Serialization;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Logs;
@@ -63,15 +62,14 @@ namespace Wiber.Client.Api;
 [JsonSerializable(typeof(LogChunk))]
 [JsonSerializable(typeof(ReclaimResponse))]
 [JsonSerializable(typeof(Problem))]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class WiberJsonContext : JsonSerializerContext
+internal sealed partial class WiberJsonContext : JsonSerializerContext
 {
     /// <summary>More than any answer has around a payload.</summary>
     private const int AnswerDepthMax = 16;
 }
 
 /// <summary>Defines the custom HTTP headers of the node API.</summary>
-public static class WiberHeaders
+internal static class WiberHeaders
 {
     /// <summary>On a publish request, the producer ID used to deduplicate retries: a nonzero unsigned 64-bit integer.</summary>
     public const string Producer = "Wiber-Producer";

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Wiber.Client.Api;
@@ -8,8 +7,7 @@ using Wiber.Client.Transport;
 namespace Wiber.Client.Configuration;
 
 /// <summary>Works with a cluster that is specified by node addresses instead of a cluster.toml.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ClusterAddresses
+internal static class ClusterAddresses
 {
     private const int DefaultPort = 9101;
 

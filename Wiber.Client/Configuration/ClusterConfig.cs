@@ -54,7 +54,7 @@ public sealed class ClusterConfig
     public string FilePath { get; internal init; }
 
     /// <summary>
-    /// Gets the addresses from which <see cref="ClusterAddresses"/> discovered the cluster, or null if it is defined by a file.
+    /// Gets the addresses from which <c>ClusterAddresses</c> discovered the cluster, or null if it is defined by a file.
     /// </summary>
     public IReadOnlyList<Uri>? Addresses { get; internal init; }
 

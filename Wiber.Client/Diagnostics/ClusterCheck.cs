@@ -6,7 +6,7 @@ namespace Wiber.Client.Diagnostics;
 /// <param name="status">The cluster status.</param>
 /// <param name="answers">The status of each node that responded.</param>
 /// <param name="advice">The commands to suggest as remedies.</param>
-public sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus> answers, IClusterAdvice advice)
+internal sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatus> answers, IClusterAdvice advice)
 {
     private readonly ClusterSurvey _survey = new(status, answers);
 

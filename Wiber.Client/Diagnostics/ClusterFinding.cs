@@ -8,7 +8,7 @@ namespace Wiber.Client.Diagnostics;
 /// <param name="Target">The node, cluster or machine that was checked.</param>
 /// <param name="Message">The description of the result.</param>
 /// <param name="Action">The suggested remedy, or null.</param>
-public sealed record ClusterFinding(FindingSeverity Severity, string Check, string Target, string Message, string? Action = null)
+internal sealed record ClusterFinding(FindingSeverity Severity, string Check, string Target, string Message, string? Action = null)
 {
     /// <summary>
     /// Identifies a problem while its message changes. Findings with one key are stages or parts of one problem. Receivers of
@@ -63,7 +63,7 @@ public enum FindingSeverity
 }
 
 /// <summary>Provides the commands that a front end, such as the CLI, suggests as remedies.</summary>
-public interface IClusterAdvice
+internal interface IClusterAdvice
 {
     /// <summary>Gets the command that starts all stopped nodes.</summary>
     public string StartCluster { get; }

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Wiber.Client.Api;
 
 namespace Wiber.Client.Diagnostics;
 
 /// <summary>Queries the status of every node of a cluster.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class NodeAnswers
+internal static class NodeAnswers
 {
     /// <summary>Returns the status of each node that responds.</summary>
     public static async Task<IReadOnlyList<NodeStatus>> AskAsync(

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Wiber.Client.Files;
 
 /// <summary>Classifies disk errors.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class DiskErrors
+internal static class DiskErrors
 {
     private const int NoSpaceUnix = 28;
     private const int QuotaLinux = 122;

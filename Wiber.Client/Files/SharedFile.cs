@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
 
@@ -8,8 +7,7 @@ namespace Wiber.Client.Files;
 /// Reads, renames and deletes files that other processes might have open. Unix allows this. On Windows the methods retry
 /// briefly, because readers, virus scanners and indexers release files quickly.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SharedFile
+internal static class SharedFile
 {
     private const int AccessDenied = unchecked((int)0x80070005);
     private const int SharingViolation = unchecked((int)0x80070020);

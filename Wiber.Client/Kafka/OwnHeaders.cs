@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Wiber.Client.Kafka;
 
 /// <summary>
 /// Defines the Kafka record headers that carry Wiber message fields, both in a Kafka cluster and when Kafka clients read from
 /// Wiber nodes.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class OwnHeaders
+internal static class OwnHeaders
 {
     /// <summary>The ID that the sender assigned.</summary>
     public const string Id = "wiber-id";

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Wiber.Client.Logs;
 
 /// <summary>Represents consecutive lines of a node's log.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogChunk
+internal sealed record LogChunk
 {
     /// <summary>Gets the lines as they are in the file, without line breaks.</summary>
     public required IReadOnlyList<string> Lines { get; init; }

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using System.ComponentModel;
 
 namespace Wiber.Client.Messages;
 
@@ -9,8 +8,7 @@ namespace Wiber.Client.Messages;
 /// CRC-32C, both little-endian u32, followed by the batch in the format of <see cref="MessageBatchReader"/>. In a fetch
 /// response, each batch is preceded by a frame with its <see cref="BatchPlace"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class BatchFrame
+internal static class BatchFrame
 {
     public const string MediaType = "application/vnd.wiber.batches";
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
 namespace Wiber.Client.Messages;
@@ -17,8 +16,7 @@ namespace Wiber.Client.Messages;
 /// All other flags are zero. A message that was not stored is a duplicate and has no offset. The others, including removed
 /// ones, have consecutive offsets from the base offset.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record BatchPlace
+internal sealed record BatchPlace
 {
     /// <summary>The first byte of the frame, which distinguishes it from a batch frame.</summary>
     public const byte Version = 3;
@@ -168,8 +166,7 @@ public sealed record BatchPlace
 /// <summary>
 /// Provides operations on a bitmap of positions in a batch. Position 0 is the least significant bit of the first byte.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class PositionBits
+internal static class PositionBits
 {
     private const int BitsPerByte = 8;
 

@@ -1,12 +1,9 @@
-using System.ComponentModel;
-
 namespace Wiber.Client.Messages;
 
 /// <summary>
 /// Encodes a clock's error bound in 16 bits, in units of 10 µs rounded up. 0 means unknown, and 65,535 means 655.35 ms or more.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ClockBound
+internal static class ClockBound
 {
     /// <summary>The value for an unknown error bound.</summary>
     public const ushort Unknown = 0;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Security.Cryptography;
@@ -10,8 +9,7 @@ namespace Wiber.Client.Messages;
 /// Formats the ID of a message whose sender assigned none: <c>&lt;log index&gt;.&lt;position in the batch&gt;</c>. The ID is
 /// derived, not stored.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class DefaultMessageId
+internal static class DefaultMessageId
 {
     /// <summary>The maximum length of such an ID in bytes.</summary>
     public const int BytesMax = 20 + 1 + 10;

@@ -22,7 +22,7 @@ public sealed class FetchedBatch
     }
 
     /// <summary>Gets the position of the batch and which of its messages are readable.</summary>
-    public BatchPlace Place { get; }
+    internal BatchPlace Place { get; }
 
     /// <summary>Gets the encoded batch as stored in the log, possibly with the content of unreadable messages erased.</summary>
     public ReadOnlyMemory<byte> Encoded { get; }
@@ -31,7 +31,7 @@ public sealed class FetchedBatch
     internal long FromOffset { get; }
 
     /// <summary>Parses a response body and verifies its checksums.</summary>
-    /// <param name="answer">The body, of type <see cref="BatchFrame.MediaType"/>.</param>
+    /// <param name="answer">The body, of type <c>BatchFrame.MediaType</c>.</param>
     /// <param name="fromOffset">The requested offset. Earlier messages in the same batch are skipped.</param>
     /// <exception cref="DamagedBatchException">The body is corrupt.</exception>
     public static IReadOnlyList<FetchedBatch> ReadAll(ReadOnlyMemory<byte> answer, long fromOffset = 0)

@@ -4,7 +4,7 @@ namespace Wiber.Client.Messages;
 /// Maps a key to a partition: the hash of the key (UTF-8 if it is text) modulo the number of partitions. The hash is CRC-32C
 /// unless the topic specifies another.
 /// </summary>
-public static class KeyPartition
+internal static class KeyPartition
 {
     /// <summary>Returns the zero-based partition for a key.</summary>
     /// <param name="key">The key. A key that is too long or contains an unpaired surrogate maps to partition 0.</param>

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Wiber.Client.Messages;
 
 /// <summary>
@@ -62,7 +60,7 @@ internal static class MessageBatchFormat
 /// measured in UTF-8 bytes. The wide limits apply to messages with binary keys or headers; see
 /// <see cref="MessageContent.TakesBytes"/>.
 /// </summary>
-public static class MessageBatchLimits
+internal static class MessageBatchLimits
 {
     public const int TopicCharsMax = 249;
     public const int IdBytesMax = 256;
@@ -85,7 +83,7 @@ public static class MessageBatchLimits
 }
 
 /// <summary>
-/// Specifies why a message or an encoded batch is invalid. <see cref="MessageBatchProblem"/> provides the error message.
+/// Specifies why a message or an encoded batch is invalid. <c>MessageBatchProblem</c> provides the error message.
 /// </summary>
 public enum MessageBatchError
 {
@@ -149,8 +147,7 @@ public enum MessageBatchError
 /// <summary>Represents an error in a batch and its location.</summary>
 /// <param name="Error">The error.</param>
 /// <param name="Position">The zero-based position of the message, or -1 if the error concerns the whole batch.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct MessageBatchProblem(MessageBatchError Error, int Position)
+internal readonly record struct MessageBatchProblem(MessageBatchError Error, int Position)
 {
     /// <summary>The position of an error that concerns the whole batch.</summary>
     public const int WholeBatch = -1;

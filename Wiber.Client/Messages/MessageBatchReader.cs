@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Text;
 using System.Text.Unicode;
 
@@ -14,8 +13,7 @@ namespace Wiber.Client.Messages;
 /// if (batch.Error != MessageBatchError.None) ...
 /// </code>
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct MessageBatchReader
+internal ref struct MessageBatchReader
 {
     private readonly ReadOnlySpan<byte> _body;
     private FieldCursor _cursor;

@@ -1,11 +1,9 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 
 namespace Wiber.Client.Messages;
 
 /// <summary>Fully validates an untrusted batch: structure, limits, UTF-8 and control characters.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class MessageBatchValidator
+internal static class MessageBatchValidator
 {
     /// <summary>
     /// Determines whether every message in the batch is valid. If not, <paramref name="problem"/> identifies the error and the
@@ -64,8 +62,7 @@ public static class MessageBatchValidator
 }
 
 /// <summary>Removes messages from an encoded batch without changing the positions of the others.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class MessageBatchEraser
+internal static class MessageBatchEraser
 {
     /// <summary>
     /// Copies a batch, replacing each message that is not kept with an empty one that has no fields or payload.

@@ -6,7 +6,7 @@ namespace Wiber.Client.Messages;
 /// Encodes a batch of messages for one partition. The writer reuses its buffer for the next batch unless <see cref="Detach"/>
 /// is called, and makes no other allocations per message. This type is not thread-safe.
 /// </summary>
-public sealed class MessageBatchWriter
+internal sealed class MessageBatchWriter
 {
     private const int CapacityBytesMin = 256;
 
@@ -30,9 +30,6 @@ public sealed class MessageBatchWriter
 
     /// <summary>Gets the number of messages in the batch.</summary>
     public int Count { get; private set; }
-
-    /// <summary>Gets the format version: 1, 2 if the contents require it, or 0 before a batch is started.</summary>
-    public int Version => _end == 0 ? 0 : _buffer[_headroomBytes];
 
     /// <summary>Gets the size of the encoded batch, excluding headroom.</summary>
     public int BodyBytes => _end == 0 ? 0 : _end - _headroomBytes;

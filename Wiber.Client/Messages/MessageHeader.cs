@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -69,7 +68,7 @@ internal static class GivenBytes
 /// Converts headers to and from the API's <c>headerList</c> format: <c>{"name", "value"}</c>, or <c>{"name", "valueBase64"}</c>
 /// for binary values. A null value is JSON null.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
+/// <remarks>It is public because an application's own source-generated JSON context must create it.</remarks>
 public sealed class MessageHeaderConverter : JsonConverter<MessageHeader>
 {
     /// <exception cref="JsonException">The JSON is not a valid header. The message states the reason.</exception>

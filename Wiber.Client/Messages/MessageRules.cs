@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 using System.Text.Unicode;
 
 namespace Wiber.Client.Messages;
@@ -126,8 +125,7 @@ internal static class MessageRules
 /// Validates topic names. A valid name is safe in a URL and a log line and, except for the colons in names such as
 /// <c>dm:a:b</c>, as a file name.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class TopicName
+internal static class TopicName
 {
     /// <summary>The naming rule, for use in error messages.</summary>
     public const string Rule = "a topic name has 1 to 249 characters out of A-Z a-z 0-9 . _ : - and is neither '.' nor '..'";

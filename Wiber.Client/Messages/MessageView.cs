@@ -136,7 +136,7 @@ public readonly ref struct MessageView
     public bool Has(MessageFields field) => (Fields & field) != 0;
 
     /// <summary>
-    /// Tries to parse a message without its length prefix, and checks all lengths. Use <see cref="MessageBatchValidator"/> to
+    /// Tries to parse a message without its length prefix, and checks all lengths. Use <c>MessageBatchValidator</c> to
     /// validate its text.
     /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> encoded, out MessageView message, out MessageBatchError error)
@@ -205,7 +205,7 @@ public readonly ref struct MessageView
 
 /// <summary>
 /// Represents a message to add to a batch. Only the payload is required, and it can be empty. See
-/// <see cref="MessageBatchLimits"/>.
+/// <c>MessageBatchLimits</c>.
 /// </summary>
 public readonly ref struct MessageContent
 {

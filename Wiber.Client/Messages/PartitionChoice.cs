@@ -1,11 +1,9 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 
 namespace Wiber.Client.Messages;
 
 /// <summary>Records in a batch the partition that a node chose on the client's behalf.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class PartitionChoice
+internal static class PartitionChoice
 {
     /// <summary>The number of bytes by which the batch grows.</summary>
     public const int AddedBytes = MessageBatchFormat.PartitionCountBytes;

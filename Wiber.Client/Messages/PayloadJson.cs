@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
@@ -11,8 +10,7 @@ namespace Wiber.Client.Messages;
 /// Writes a payload in the API's JSON representation: text as a string, JSON as is, and anything else as base64, regardless of
 /// its content type. A null payload is written as empty, with a flag.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class PayloadJson
+internal static class PayloadJson
 {
     /// <summary>
     /// Gets writer options that escape only what JSON requires, so that text stays readable. Responses are JSON and are never

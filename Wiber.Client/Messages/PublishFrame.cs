@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
 using Wiber.Client.Api;
@@ -24,8 +23,7 @@ namespace Wiber.Client.Messages;
 /// and a W3C trace context in ASCII: the 55 characters of <c>traceparent</c>, and then <c>tracestate</c>.
 /// If it has <c>Wiber-Jobs</c>, a request may add 4. The node then stores the message only if its topic is a declared queue.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class PublishFrame
+internal static class PublishFrame
 {
     /// <summary>The path of the upgrade request.</summary>
     public const string Path = "/v1/publish";
@@ -221,8 +219,7 @@ public static class PublishFrame
 /// <param name="Acks">The acknowledgement level, or null to use the topic's setting.</param>
 /// <param name="HasPartition">Whether the client chose the batch's partition. If false, the node chooses.</param>
 /// <param name="LeaderWaitMs">How long a node without a leader may wait for one.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PublishFrameRequest(uint Number, Acks? Acks, bool HasPartition, int LeaderWaitMs)
+internal readonly record struct PublishFrameRequest(uint Number, Acks? Acks, bool HasPartition, int LeaderWaitMs)
 {
     /// <summary>The caller's trace context, or null.</summary>
     internal string? Trace { get; init; }
@@ -235,8 +232,7 @@ public readonly record struct PublishFrameRequest(uint Number, Acks? Acks, bool 
 /// <param name="Number">The request number.</param>
 /// <param name="Status">The HTTP status code.</param>
 /// <param name="RetryAfterSeconds">The delay before a retry, or 0 for none.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PublishFrameAnswer(uint Number, int Status, int RetryAfterSeconds);
+internal readonly record struct PublishFrameAnswer(uint Number, int Status, int RetryAfterSeconds);
 
 /// <summary>Represents the position of a published message.</summary>
 /// <param name="Partition">The partition.</param>
@@ -245,8 +241,7 @@ public readonly record struct PublishFrameAnswer(uint Number, int Status, int Re
 /// The time at which the leader accepted the message, in microseconds since the Unix epoch, or null if it is unknown.
 /// </param>
 /// <param name="IsDuplicate">Whether the message already existed.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PublishFramePlace(int Partition, long? Offset, long? TimestampUs, bool IsDuplicate)
+internal readonly record struct PublishFramePlace(int Partition, long? Offset, long? TimestampUs, bool IsDuplicate)
 {
     /// <summary>Whether the existing message is a cancelled job.</summary>
     internal bool IsCancelled { get; init; }

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Globalization;
 
 namespace Wiber.Client.Messages;
@@ -18,8 +17,7 @@ namespace Wiber.Client.Messages;
 /// before each message: 0 if a frame follows, or the size of a message without a frame header. Such a message is the next one of
 /// the previous message's batch, so its offset, hybrid time and position are higher by one.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly ref struct StoredMessageFrame
+internal readonly ref struct StoredMessageFrame
 {
     /// <summary>The <c>Accept</c> value of a reader that supports this format.</summary>
     public const string MediaType = "application/vnd.wiber.messages";

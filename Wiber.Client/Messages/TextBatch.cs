@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 using System.Text;
 using System.Text.Unicode;
 
@@ -9,8 +8,7 @@ namespace Wiber.Client.Messages;
 /// Converts batches for readers that support only version 1. A null payload becomes empty, and binary or oversized keys and
 /// headers are omitted.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class TextBatch
+internal static class TextBatch
 {
     /// <summary>Copies a version 2 batch as version 1, preserving the position of every message.</summary>
     /// <param name="batch">A complete batch.</param>

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Text.Unicode;
 
 namespace Wiber.Client.Messages;
@@ -77,8 +76,7 @@ internal static class WideMessage
 /// <param name="ProducerId">The unique producer ID.</param>
 /// <param name="Epoch">The producer epoch, which increases when a producer restarts under the same ID.</param>
 /// <param name="First">The sequence number of the first message in the batch.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct RecordNumbers(long ProducerId, short Epoch, int First)
+internal readonly record struct RecordNumbers(long ProducerId, short Epoch, int First)
 {
     private const int EpochShift = 32;
     private const int TopicShift = 48;

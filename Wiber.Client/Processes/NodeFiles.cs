@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Wiber.Client.Files;
@@ -6,8 +5,7 @@ using Wiber.Client.Files;
 namespace Wiber.Client.Processes;
 
 /// <summary>Provides the paths of the files in a node's data directory that other programs use.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class NodeFiles
+internal static class NodeFiles
 {
     /// <summary>
     /// Followed by a log index, it names the empty file with which an operator accepts the loss of all later entries. A node that
@@ -61,8 +59,7 @@ public static class NodeFiles
 /// Represents the exclusive lock on <c>node.lock</c> that allows only one process per data directory. The operating system
 /// releases it when the process exits for any reason; the file remains.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeLock : IDisposable
+internal sealed class NodeLock : IDisposable
 {
     /// <summary>ERROR_SHARING_VIOLATION, or EWOULDBLOCK.</summary>
     private static readonly int HeldError = OperatingSystem.IsWindows() ? unchecked((int)0x80070020) : OperatingSystem.IsLinux() ? 11 : 35;
@@ -124,8 +121,7 @@ public sealed class NodeLock : IDisposable
 /// <param name="StartToken">The <see cref="ProcessIdentity.StartToken"/> of the process.</param>
 /// <param name="Node">The node ID.</param>
 /// <param name="Cluster">The cluster name.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodePidFile(int Pid, string StartToken, string Node, string Cluster)
+internal sealed record NodePidFile(int Pid, string StartToken, string Node, string Cluster)
 {
     // Twice the longest path of Linux, and what stands around it.
     private const int SizeBytesMax = 16 * 1024;

@@ -3,7 +3,7 @@ namespace Wiber.Client.Processes;
 /// <summary>Represents the state of a node's process at one moment.</summary>
 /// <param name="State">The run state.</param>
 /// <param name="Pid">The process ID, or null if the node is down.</param>
-public readonly record struct NodeProcessState(NodeRunState State, int? Pid)
+internal readonly record struct NodeProcessState(NodeRunState State, int? Pid)
 {
     internal static NodeProcessState Of(NodePidFile? process) => process is null
         ? new NodeProcessState(NodeRunState.Down, null)
@@ -11,7 +11,7 @@ public readonly record struct NodeProcessState(NodeRunState State, int? Pid)
 }
 
 /// <summary>Specifies whether a node's process is running.</summary>
-public enum NodeRunState
+internal enum NodeRunState
 {
     /// <summary>The process is not running.</summary>
     Down,

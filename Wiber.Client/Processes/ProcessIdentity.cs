@@ -5,8 +5,7 @@ using System.Globalization;
 namespace Wiber.Client.Processes;
 
 /// <summary>Identifies a process uniquely. A process ID alone is not enough, because IDs are reused.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ProcessIdentity
+internal static class ProcessIdentity
 {
     /// <summary>
     /// Returns a token that no other process with this ID will ever have: the boot ID and the start time in clock ticks on

@@ -17,7 +17,7 @@ namespace Wiber.Client.Publishing;
 /// fail. After an ID conflict, too, each item is reported by itself.
 /// </remarks>
 /// <typeparam name="TState">The caller's value for an item, which is returned with the item's result.</typeparam>
-public sealed class MessageBatcher<TState> : IAsyncDisposable
+internal sealed class MessageBatcher<TState> : IAsyncDisposable
 {
     /// <summary>Half of a node's limit, because the size of a message is an estimate.</summary>
     private const int RequestSizeMax = MessageBatchLimits.BatchBytesMax / 2;
@@ -295,7 +295,7 @@ public sealed class MessageBatcher<TState> : IAsyncDisposable
 /// <param name="queuedMax">The maximum number of queued items.</param>
 /// <param name="requestMessagesMax">The maximum number of messages per request.</param>
 /// <param name="requestBytesMax">The maximum payload bytes per request. A larger item is sent alone.</param>
-public sealed class MessageBatcherOptions(int queuedMax, int requestMessagesMax, int requestBytesMax)
+internal sealed class MessageBatcherOptions(int queuedMax, int requestMessagesMax, int requestBytesMax)
 {
     /// <summary>
     /// Gets a value indicating whether the caller's thread starts a request, and the thread that receives the response resumes the
@@ -318,7 +318,7 @@ public sealed class MessageBatcherOptions(int queuedMax, int requestMessagesMax,
 
 /// <summary>Represents the result of one request of a <see cref="MessageBatcher{TState}"/>.</summary>
 /// <typeparam name="TState">The caller's value for an item.</typeparam>
-public sealed class BatchResult<TState>
+internal sealed class BatchResult<TState>
 {
     internal BatchResult(IReadOnlyList<TState> states, IReadOnlyList<PublishAnswer> answers, Exception? error) =>
         (States, Answers, Error) = (states, answers, error);

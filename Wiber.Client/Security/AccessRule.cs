@@ -3,7 +3,7 @@ using System.Text;
 namespace Wiber.Client.Security;
 
 /// <summary>Specifies the kind of resource that an <see cref="AccessRule"/> applies to. The values are Kafka's.</summary>
-public enum ResourceKind
+internal enum ResourceKind
 {
     /// <summary>A topic.</summary>
     Topic = 2,
@@ -19,7 +19,7 @@ public enum ResourceKind
 }
 
 /// <summary>Specifies the operation that an <see cref="AccessRule"/> allows or denies. The values are Kafka's.</summary>
-public enum AccessOperation
+internal enum AccessOperation
 {
     /// <summary>Every operation.</summary>
     All = 2,
@@ -59,7 +59,7 @@ public enum AccessOperation
 /// Represents a rule that allows or denies one operation on the resources with a name or a prefix. Its text form is
 /// <c>allow|deny:OPERATION:KIND:PATTERN</c>, such as <c>allow:read:topic:shop.*</c>, and contains no white space.
 /// </summary>
-public sealed record AccessRule
+internal sealed record AccessRule
 {
     /// <summary>The name that matches every resource.</summary>
     public const string Wildcard = "*";

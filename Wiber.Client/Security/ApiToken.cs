@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Text;
 using Wiber.Client.Files;
@@ -10,8 +9,7 @@ namespace Wiber.Client.Security;
 /// Creates and reads API tokens: <c>wiber_</c> followed by 256 random bits in base64url. Only their SHA-256 hashes are stored.
 /// A slow salted hash is unnecessary, because 256 random bits cannot be guessed.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ApiToken
+internal static class ApiToken
 {
     /// <summary>The environment variable that contains the client's token.</summary>
     public const string Variable = "WIBER_TOKEN";

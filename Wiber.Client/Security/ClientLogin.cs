@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Wiber.Client.Configuration;
 
 namespace Wiber.Client.Security;
 
 /// <summary>The file next to cluster.toml whose token a client uses when it is given no other.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ClientLogin
+internal static class ClientLogin
 {
     /// <summary>Returns the path of the file, which might not exist.</summary>
     public static string PathOf(ClusterConfig config)

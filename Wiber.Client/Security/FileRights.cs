@@ -1,12 +1,9 @@
-using System.ComponentModel;
-
 namespace Wiber.Client.Security;
 
 /// <summary>
 /// Checks the Unix permissions of security-sensitive files. On Windows, they are created with an owner-only ACL.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class FileRights
+internal static class FileRights
 {
     private const UnixFileMode OthersRead = UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
     private const UnixFileMode OthersWrite = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;

@@ -8,7 +8,7 @@ namespace Wiber.Client.Security;
 /// Represents the rights of a token as an immutable set of rules. As with Kafka's ACLs, an operation needs a rule that allows
 /// it, and a rule that denies it wins. A role, with or without patterns, is shorthand for a set of rules.
 /// </summary>
-public sealed class TokenRights : IEquatable<TokenRights>
+internal sealed class TokenRights : IEquatable<TokenRights>
 {
     /// <summary>The maximum number of rules of a token.</summary>
     public const int RulesMax = 500;

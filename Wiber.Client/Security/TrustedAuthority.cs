@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
@@ -10,8 +9,7 @@ namespace Wiber.Client.Security;
 /// <summary>
 /// Represents the certificate authorities (CAs) that a cluster trusts. No others are trusted, including those of the system.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TrustedAuthority
+internal sealed class TrustedAuthority
 {
     /// <summary>The supported TLS versions.</summary>
     public const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 using Wiber.Client.Files;
 
@@ -11,7 +10,7 @@ namespace Wiber.Client.Text;
 /// <param name="line">The one-based line number.</param>
 /// <param name="detail">The description of the problem, without the line.</param>
 /// <param name="innerException">The exception that caused this one, or null.</param>
-public sealed class TextEncodingException(int line, string detail, Exception? innerException = null)
+internal sealed class TextEncodingException(int line, string detail, Exception? innerException = null)
     : IOException($"line {line}: {detail}", innerException)
 {
     /// <summary>Gets the one-based line number.</summary>
@@ -25,8 +24,7 @@ public sealed class TextEncodingException(int line, string detail, Exception? in
 /// Decodes user-written text: UTF-8 with or without a byte order mark (BOM), and UTF-16, which Windows PowerShell writes.
 /// Legacy code pages are rejected, because they cannot be identified.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class InputText
+internal static class InputText
 {
     private const int MarkBytesMax = 4;
 

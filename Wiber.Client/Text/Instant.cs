@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Text.RegularExpressions;
 
 namespace Wiber.Client.Text;
 
 /// <summary>Parses timestamps.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static partial class Instant
+internal static partial class Instant
 {
     private const int SecondsEnd = 19;
     private const int TickDigits = 7;

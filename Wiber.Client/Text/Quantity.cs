@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using System.Globalization;
 
 namespace Wiber.Client.Text;
 
 /// <summary>Parses and formats durations, sizes and rates, such as <c>7d</c>, <c>512K</c> and <c>10mbit</c>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Quantity
+internal static class Quantity
 {
     private static readonly (string Unit, long Value)[] Times =
         [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000)];

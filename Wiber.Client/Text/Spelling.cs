@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Wiber.Client.Text;
 
 /// <summary>Finds the word that was probably meant.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Spelling
+internal static class Spelling
 {
     /// <summary>Returns a hint for an unknown word: the nearest known word if it is similar, and otherwise all of them.</summary>
     /// <param name="word">The unknown word.</param>

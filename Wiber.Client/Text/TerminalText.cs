@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 
 namespace Wiber.Client.Text;
 
 /// <summary>Sanitizes untrusted text for display in a terminal.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class TerminalText
+internal static class TerminalText
 {
     /// <summary>
     /// Escapes the characters that could control a terminal or hide text: control characters, line separators and format

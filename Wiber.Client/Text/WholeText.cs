@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 
 namespace Wiber.Client.Text;
@@ -7,8 +6,7 @@ namespace Wiber.Client.Text;
 /// Rejects text with an unpaired surrogate, such as text truncated inside an emoji. UTF-8 cannot represent it, so the stored
 /// text would differ from the input.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class WholeText
+internal static class WholeText
 {
     /// <summary>Returns the text if it is valid Unicode.</summary>
     /// <param name="text">The text.</param>

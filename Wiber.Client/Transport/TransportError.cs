@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Wiber.Client.Transport;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace Wiber.Client.Transport;
 /// <see cref="HttpClient"/> propagates the raw socket error if a node resets a connection while it opens. Every exception other
 /// than the caller's cancellation therefore counts as a failed attempt.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class TransportError
+internal static class TransportError
 {
     /// <summary>Determines whether an exception represents a failed attempt that can be retried.</summary>
     /// <param name="error">An exception thrown by code that only sends and receives.</param>

@@ -298,16 +298,6 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public ScriptBlock? InitializationScript { get; set; }
 
     /// <summary>
-    /// Specifies the cluster's configuration file, or node addresses such as 'http://10.0.0.1:9101, http://10.0.0.2:9101'. Objects from
-    /// this module have a Config property, so a piped object selects its own cluster. Default: the connected cluster, then WIBER_CONFIG,
-    /// then cluster.toml in the current directory, then that of this machine's services.
-    /// </summary>
-    [Parameter(ValueFromPipelineByPropertyName = true)]
-    [ArgumentCompleter(typeof(ConfigCompleter))]
-    [ValidateNotNullOrEmpty]
-    public new string? Config { get => base.Config; set => base.Config = value; }
-
-    /// <summary>
     /// Runs all handlers of the session in the foreground, and logs their output and failures to standard error. Ctrl+C, SIGTERM or a
     /// handler that cannot continue stops them all, within their -ShutdownGrace.
     /// </summary>

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Management.Automation;
 using System.Reflection;
 using Wiber.Client.Api;
-using Wiber.Client.Text;
 
 namespace Wiber.PowerShell.Help;
 
@@ -97,7 +96,7 @@ internal static class CmdletReader
             {
                 null or "" or Array => "None",
                 SwitchParameter => "False",
-                TimeSpan time => Quantity.Time((long)time.TotalMilliseconds),
+                TimeSpan time => Shown.Duration(time),
                 IFormattable value => value.ToString(null, CultureInfo.InvariantCulture),
                 object value => value.ToString()!,
             };

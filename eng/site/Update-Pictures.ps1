@@ -91,7 +91,7 @@ try {
     $cluster = Start-ScenarioCluster
     $env:WIBER_CONFIG = $cluster.Config
     $program, [string[]] $arguments = $cli
-    $port = [Wiber.Client.Processes.FreePorts]::Pick(1)[0]
+    $port = (Get-InternalType Processes.FreePorts)::Pick(1)[0]
     $dashboard = "http://127.0.0.1:$port"
     $processes += Start-Process $program ($arguments + "gateway --port $port") -RedirectStandardOutput gateway.log -PassThru
 

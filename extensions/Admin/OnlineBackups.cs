@@ -6,7 +6,7 @@ using Wiber.Client.Transport;
 namespace Wiber.Client;
 
 /// <summary>Backs up a running cluster.</summary>
-public static class OnlineBackups
+internal static class OnlineBackups
 {
     private const int BackupBufferBytes = 256 * 1024;
 

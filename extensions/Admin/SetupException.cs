@@ -5,7 +5,7 @@ namespace Wiber.Client;
 /// </summary>
 /// <param name="message">The problem and its remedy.</param>
 /// <param name="innerException">The exception that caused this one, or null.</param>
-public sealed class SetupException(string message, Exception? innerException = null) : Exception(message, innerException)
+internal sealed class SetupException(string message, Exception? innerException = null) : Exception(message, innerException)
 {
     /// <summary>Gets a value indicating whether the arguments or the configuration are wrong, so that a retry cannot succeed.</summary>
     public bool IsInvalidInput { get; private init; }

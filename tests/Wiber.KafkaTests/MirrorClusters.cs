@@ -48,16 +48,16 @@ public sealed class MirrorClusters : IAsyncLifetime
     }
 
     /// <summary>Opens a mirror and copies once.</summary>
-    public static async Task<ClusterMirror> CopyAsync(MirrorSide source, MirrorSide target, params string[] topics)
+    internal static async Task<ClusterMirror> CopyAsync(MirrorSide source, MirrorSide target, params string[] topics)
     {
         ClusterMirror mirror = await ClusterMirror.PrepareAsync(source, target, topics);
         await mirror.CopyAsync();
         return mirror;
     }
 
-    public MirrorSide SideA(bool isKafka = false) => isKafka ? _kafka[0] : new MirrorSide(A, false);
+    internal MirrorSide SideA(bool isKafka = false) => isKafka ? _kafka[0] : new MirrorSide(A, false);
 
-    public MirrorSide SideB(bool isKafka = false) => isKafka ? _kafka[1] : new MirrorSide(B, false);
+    internal MirrorSide SideB(bool isKafka = false) => isKafka ? _kafka[1] : new MirrorSide(B, false);
 
     /// <summary>Creates a topic with a new name in A, and sends messages to it.</summary>
     public async Task<string> CreateTopicAsync(params string[] texts)

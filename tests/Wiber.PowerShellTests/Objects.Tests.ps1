@@ -401,7 +401,7 @@ Describe 'A changed message' {
 
     It 'is sent as shown by every cmdlet that takes a message' {
         New-WiberTopic replies | Out-Null
-        $address = @{ [Wiber.Client.Api.ReplyHeaders]::ReplyTo = 'replies'; [Wiber.Client.Api.ReplyHeaders]::CorrelationId = 1 }
+        $address = @{ 'reply-to' = 'replies'; 'correlation-id' = 1 }
         Send-WiberMessage asked secret -Headers $address
         Register-WiberHandler asked-again { Send-WiberReply 1 } -Queue replying | Out-Null
         Register-WiberHandler asked { throw 'no' } -Queue asked -Attempts 1 | Wait-WiberConsumerGroup -Timeout 2m -ErrorAction Stop

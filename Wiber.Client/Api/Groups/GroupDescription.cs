@@ -101,7 +101,7 @@ public sealed record QueueJobs
 }
 
 /// <summary>Represents the consumer groups of a cluster.</summary>
-public sealed record GroupList
+internal sealed record GroupList
 {
     public required IReadOnlyList<GroupSummary> Groups { get; init; }
 }

@@ -6,7 +6,7 @@ namespace Wiber.Client.Api.Groups;
 /// Converts between the name of a consumer group and its segment in a URL path. A name is percent-encoded, unless redirects and
 /// proxies would change it: a name that contains '%', starts with '~', or is "." or ".." is written as '~' and its base64url.
 /// </summary>
-public static class GroupSegment
+internal static class GroupSegment
 {
     private const char Prefix = '~';
 

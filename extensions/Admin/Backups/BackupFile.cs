@@ -8,7 +8,7 @@ namespace Wiber.Client.Backups;
 /// Represents a backup file. The file appears under its final name only after it is complete, verified and flushed to disk.
 /// </summary>
 /// <param name="path">The path of the file.</param>
-public sealed class BackupFile(string path)
+internal sealed class BackupFile(string path)
 {
     /// <summary>
     /// The suffix of a backup that is still being written. Such a file can be deleted if no backup is in progress.
@@ -158,13 +158,13 @@ public sealed class BackupFile(string path)
 /// <param name="Path">The path of the file.</param>
 /// <param name="Bytes">The file size.</param>
 /// <param name="Manifest">The manifest.</param>
-public sealed record BackupSummary(string Path, long Bytes, BackupManifest Manifest);
+internal sealed record BackupSummary(string Path, long Bytes, BackupManifest Manifest);
 
 /// <summary>
 /// The exception that is thrown when a file is not a backup, is corrupt, has an unsupported format, or cannot be created or
 /// restored. The message states the file, the position and the problem.
 /// </summary>
-public sealed class BackupException : Exception
+internal sealed class BackupException : Exception
 {
     /// <summary>Initializes a new instance with an error message.</summary>
     /// <param name="message">The problem and its location.</param>

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 
 namespace Wiber.Client.Backups;
 
@@ -8,8 +7,7 @@ namespace Wiber.Client.Backups;
 /// <param name="Position">The position of the content; see <see cref="BackupFrameKind"/>.</param>
 /// <param name="Body">The content, which is valid until the next frame is read.</param>
 /// <param name="FilePosition">The file offset of the body.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct BackupFrame(
+internal readonly record struct BackupFrame(
     BackupFrameKind Kind, ulong Position, Memory<byte> Body, long FilePosition);
 
 /// <summary>
@@ -26,8 +24,7 @@ public readonly record struct BackupFrame(
 /// <param name="BodyBytes">The length of the body.</param>
 /// <param name="BodyChecksum">The checksum of the body.</param>
 /// <param name="Chain">The checksum of the previous header.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct BackupFrameHeader(
+internal readonly record struct BackupFrameHeader(
     BackupFrameKind Kind, ulong Position, int BodyBytes, uint BodyChecksum, uint Chain)
 {
     /// <summary>The size of the header in bytes.</summary>
@@ -108,8 +105,7 @@ public readonly record struct BackupFrameHeader(
 }
 
 /// <summary>Specifies the content of a backup frame. Frames appear in this order.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum BackupFrameKind
+internal enum BackupFrameKind
 {
     /// <summary>The first frame, which describes the backup.</summary>
     Manifest = 1,

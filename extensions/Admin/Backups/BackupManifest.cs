@@ -1,10 +1,9 @@
-using System.ComponentModel;
 using System.Text.Json.Serialization;
 
 namespace Wiber.Client.Backups;
 
 /// <summary>Describes a backup. It is stored as JSON in the first frame.</summary>
-public sealed record BackupManifest
+internal sealed record BackupManifest
 {
     /// <summary>Gets the cluster name.</summary>
     public required string Cluster { get; init; }
@@ -80,5 +79,4 @@ public sealed record BackupManifest
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(BackupManifest))]
 [JsonSerializable(typeof(BackupSummary))]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class BackupJsonContext : JsonSerializerContext;
+internal sealed partial class BackupJsonContext : JsonSerializerContext;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text.Json;
 
 namespace Wiber.Client.Backups;
@@ -9,8 +8,7 @@ namespace Wiber.Client.Backups;
 /// </summary>
 /// <param name="source">The stream, positioned at the start of the backup. The caller keeps ownership.</param>
 /// <param name="name">The name to use in error messages.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BackupReader(Stream source, string name)
+internal sealed class BackupReader(Stream source, string name)
 {
     private readonly byte[] _header = new byte[BackupFrameHeader.Bytes];
     private byte[] _body = [];

@@ -15,7 +15,7 @@ namespace Wiber.Client.Backups;
 /// </summary>
 /// <param name="config">The cluster configuration.</param>
 /// <param name="executablePath">The path of the node executable, or null to locate it with <see cref="NodeExecutable"/>.</param>
-public sealed class OfflineBackups(ClusterConfig config, string? executablePath = null)
+internal sealed class OfflineBackups(ClusterConfig config, string? executablePath = null)
 {
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(250);
 

@@ -1,7 +1,7 @@
 namespace Wiber.Client.Backups;
 
 /// <summary>Specifies the decisions that a restore cannot take from the backup. It fails if one that it needs is missing.</summary>
-public sealed record RestoreOptions
+internal sealed record RestoreOptions
 {
     /// <summary>Gets the purpose of the new cluster. It is required if there are tokens or schedules.</summary>
     public RestoreMode? As { get; init; }

@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 
 namespace Wiber.Client.Configuration;
 
 /// <summary>Generates a commented starter cluster.toml for nodes on the local machine.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ClusterConfigTemplate
+internal static class ClusterConfigTemplate
 {
     /// <summary>The default client port of the first node.</summary>
     public const int FirstPort = 9101;

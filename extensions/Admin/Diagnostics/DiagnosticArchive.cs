@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.IO.Compression;
 using System.Runtime.InteropServices;
@@ -18,8 +17,7 @@ namespace Wiber.Client.Diagnostics;
 /// <param name="config">The cluster configuration, or null to omit the settings and logs.</param>
 /// <param name="logLines">The number of lines to include from the end of each log.</param>
 /// <param name="program">The name and version of the calling program.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DiagnosticArchive(WiberClient client, ClusterConfig? config, long logLines, string program)
+internal sealed class DiagnosticArchive(WiberClient client, ClusterConfig? config, long logLines, string program)
 {
     /// <summary>Returns a file name that contains the current time.</summary>
     public static string CreateFileName() =>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Wiber.Client.Configuration;
@@ -12,8 +11,7 @@ namespace Wiber.Client.Diagnostics;
 /// <param name="config">The cluster configuration.</param>
 /// <param name="client">A client of the cluster, to recognize nodes that run from another directory.</param>
 /// <param name="advice">The commands to suggest as remedies.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class HostCheck(ClusterConfig config, WiberClient client, IClusterAdvice advice)
+internal sealed class HostCheck(ClusterConfig config, WiberClient client, IClusterAdvice advice)
 {
     private const string ReplaceAuthority = "Replace the CA; see docs/guides/security.md.";
 

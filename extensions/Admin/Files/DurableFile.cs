@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 using Wiber.Client.Security;
@@ -9,8 +8,7 @@ namespace Wiber.Client.Files;
 /// Writes files atomically and durably. A reader sees either the old or the new contents, even after a power failure, and the
 /// new contents are on disk when a method returns.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class DurableFile
+internal static class DurableFile
 {
     /// <summary>EACCES.</summary>
     private const int NotAllowed = 13;

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Wiber.Client.Files;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace Wiber.Client.Files;
 /// and a symbolic link keeps its own when its target changes. Create the instance before the file is first loaded.
 /// </summary>
 /// <param name="path">The file. Links in the path are resolved again at every check.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WatchedFile(string path)
+internal sealed class WatchedFile(string path)
 {
     /// <summary>More than any watched file may hold, and a bound on the work if the path leads to something else.</summary>
     private const int BytesMax = 4 << 20;

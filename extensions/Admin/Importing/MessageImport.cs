@@ -7,7 +7,7 @@ namespace Wiber.Client.Importing;
 
 /// <summary>Turns files and streams into messages of a topic. <c>wiber send</c> and the dashboard's upload both use it.</summary>
 /// <param name="topic">The topic.</param>
-public sealed class MessageImport(string topic)
+internal sealed class MessageImport(string topic)
 {
     /// <summary>Gets the values for the fields that the input does not specify. Its payload is ignored.</summary>
     public OutgoingMessage Template { get; init; } = new() { Payload = default };
@@ -105,7 +105,7 @@ public sealed class MessageImport(string topic)
 /// The exception that is thrown when an import stops at a line. The message states the line, the cause, and how many messages
 /// were stored before it.
 /// </summary>
-public sealed class MessageImportException : Exception
+internal sealed class MessageImportException : Exception
 {
     internal MessageImportException(string message, WiberApiException? innerException = null)
         : base(message, innerException) => LocalMessage = message;

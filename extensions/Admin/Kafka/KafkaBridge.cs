@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text.Json;
@@ -152,8 +151,7 @@ public sealed class KafkaBridge : IDisposable
 }
 
 /// <summary>Represents the startup request that <c>wiber-kafka</c> reads from its standard input.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record KafkaBridgeStart
+internal sealed record KafkaBridgeStart
 {
     /// <summary>Gets the token that clients must present to the bridge.</summary>
     public required string Token { get; init; }

@@ -9,7 +9,7 @@ namespace Wiber.Client.Lifecycle;
 /// <summary>Starts and stops all nodes of a cluster on this machine.</summary>
 /// <param name="config">The cluster configuration.</param>
 /// <param name="options">The process options, or null to use the defaults.</param>
-public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? options = null)
+internal sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? options = null)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(25);
 
@@ -276,7 +276,7 @@ public sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? opt
 /// <summary>Waits until a cluster is ready.</summary>
 /// <param name="client">The client.</param>
 /// <param name="tell">A callback that receives what is still missing.</param>
-public sealed class ClusterWait(WiberClient client, Action<string> tell)
+internal sealed class ClusterWait(WiberClient client, Action<string> tell)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
@@ -392,7 +392,7 @@ public sealed class ClusterWait(WiberClient client, Action<string> tell)
 /// <param name="Node">The node.</param>
 /// <param name="Before">The state of its process before the call.</param>
 /// <param name="Error">The reason why it is not running, or null if it is.</param>
-public sealed record StartedNode(NodeConfig Node, NodeRunState Before, NodeStartException? Error);
+internal sealed record StartedNode(NodeConfig Node, NodeRunState Before, NodeStartException? Error);
 
 /// <summary>Represents the result of stopping a node.</summary>
-public sealed record StoppedNode(NodeConfig Node, NodeStopOutcome Outcome);
+internal sealed record StoppedNode(NodeConfig Node, NodeStopOutcome Outcome);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using Wiber.Client.Configuration;
@@ -11,8 +10,7 @@ namespace Wiber.Client.Lifecycle;
 /// Creates disposable clusters for experiments and tests, in a temporary directory on free loopback ports. A watchdog process
 /// kills the nodes and deletes the directory when the creating process exits, even if it is killed.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class EphemeralCluster
+internal static class EphemeralCluster
 {
     /// <summary>
     /// The node executable's option that runs <see cref="EndWithAsync"/>. It is followed by the process ID and the path of the

@@ -16,7 +16,7 @@ namespace Wiber.Client.Lifecycle;
 /// <param name="node">The node.</param>
 /// <param name="connect">Returns a client of the cluster, which the caller owns. It is called only if the API is needed.</param>
 /// <param name="options">The process options, or null to use the defaults.</param>
-public sealed class NodeControl(
+internal sealed class NodeControl(
     ClusterConfig config, NodeConfig node, Func<WiberClient> connect, NodeProcessOptions? options = null)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
@@ -311,4 +311,4 @@ public sealed class NodeControl(
 /// </summary>
 /// <param name="message">The reason and the remedy.</param>
 /// <param name="innerException">The exception that caused this one, or null.</param>
-public sealed class NodeControlException(string message, Exception? innerException = null) : Exception(message, innerException);
+internal sealed class NodeControlException(string message, Exception? innerException = null) : Exception(message, innerException);

@@ -14,7 +14,7 @@ namespace Wiber.Client.Lifecycle;
 /// <param name="client">A client of the cluster.</param>
 /// <param name="tell">A callback that receives progress messages.</param>
 /// <param name="options">The restart options, or null to restart all nodes with <see cref="NodeControl"/>.</param>
-public sealed class RollingRestart(
+internal sealed class RollingRestart(
     ClusterConfig config, WiberClient client, Action<string> tell, RollingRestartOptions? options = null)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
@@ -154,7 +154,7 @@ public sealed class RollingRestart(
 /// The exception that is thrown when a rolling restart cannot start or is aborted. The message states the reason and which
 /// nodes were not restarted.
 /// </summary>
-public sealed class RollingRestartException : Exception
+internal sealed class RollingRestartException : Exception
 {
     /// <summary>Initializes a new instance with an error message.</summary>
     /// <param name="message">The reason for the failure.</param>
@@ -173,7 +173,7 @@ public sealed class RollingRestartException : Exception
 }
 
 /// <summary>Specifies which nodes a rolling restart includes and how they are restarted.</summary>
-public sealed record RollingRestartOptions
+internal sealed record RollingRestartOptions
 {
     /// <summary>Gets the IDs of the nodes to restart, or null for all nodes in cluster.toml.</summary>
     public IReadOnlyList<string>? Nodes { get; init; }

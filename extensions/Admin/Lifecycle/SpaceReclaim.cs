@@ -10,7 +10,7 @@ namespace Wiber.Client.Lifecycle;
 /// </summary>
 /// <param name="client">A client of the cluster.</param>
 /// <param name="report">A callback that receives the progress. It can run on any thread.</param>
-public sealed class SpaceReclaim(WiberClient client, Action<ProgressReport> report)
+internal sealed class SpaceReclaim(WiberClient client, Action<ProgressReport> report)
 {
     private const int BaselineAttempts = 3;
 
@@ -75,7 +75,7 @@ public sealed class SpaceReclaim(WiberClient client, Action<ProgressReport> repo
     }
 }
 
-/// <summary>Represents the result of a <see cref="SpaceReclaim"/> on one node.</summary>
+/// <summary>Represents the result of a <c>SpaceReclaim</c> on one node.</summary>
 /// <param name="Node">The node ID.</param>
 /// <param name="Outcome"><c>reclaimed</c>, <c>down</c> if the node was not running, or <c>unfinished</c>.</param>
 /// <param name="FreedBytes">How much the node's log and archive shrank, or null if that is unknown.</param>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Wiber.Client.Files;
 
@@ -9,8 +8,7 @@ namespace Wiber.Client.Logs;
 /// first line, which identifies the file after it was renamed, and a byte position.
 /// </summary>
 /// <param name="path">The path of the current file. Older files have the suffixes .1, .2 and so on.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LogChunkReader(string path)
+internal sealed class LogChunkReader(string path)
 {
     private const int ChunkBytesMax = 64 * 1024;
     private const int HeadBytesMax = 256;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
@@ -12,8 +11,7 @@ namespace Wiber.Client.Logs;
 /// </summary>
 /// <param name="path">The path of the file.</param>
 /// <param name="isRaw">True to return lines unchanged; false to format JSON lines as readable text.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LogFollower(string path, bool isRaw = false)
+internal sealed class LogFollower(string path, bool isRaw = false)
 {
     private const int HeadBytes = 256;
 

@@ -13,7 +13,7 @@ namespace Wiber.Client.Logs;
 /// <param name="node">The node.</param>
 /// <param name="connect">Returns a client of the cluster, which the caller owns. It is not called for a local process.</param>
 /// <param name="isRaw">True to return lines unchanged; false to format JSON lines as readable text.</param>
-public sealed class NodeLog(NodeConfig node, Func<WiberClient> connect, bool isRaw = false)
+internal sealed class NodeLog(NodeConfig node, Func<WiberClient> connect, bool isRaw = false)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Numerics;
 
 namespace Wiber.Client.Measuring;
@@ -7,8 +6,7 @@ namespace Wiber.Client.Measuring;
 /// Records latencies in a histogram with the layout of HdrHistogram (Gil Tene): 128 buckets per power of two, for an error
 /// below 1%. The size is fixed, and recording does not allocate. This type is thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LatencyHistogram
+internal sealed class LatencyHistogram
 {
     private const int SubBucketBits = 7;
     private const int SubBuckets = 1 << SubBucketBits;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 
 namespace Wiber.Client.Measuring;
@@ -13,8 +12,7 @@ namespace Wiber.Client.Measuring;
 /// A function that publishes the messages starting at a zero-based number, and returns whether they were acknowledged. An
 /// exception stops the run.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LoadGenerator(LoadOptions options, Func<long, CancellationToken, Task<bool>> publish)
+internal sealed class LoadGenerator(LoadOptions options, Func<long, CancellationToken, Task<bool>> publish)
 {
     private long _start;
     private long _next;
@@ -122,8 +120,7 @@ public sealed class LoadGenerator(LoadOptions options, Func<long, CancellationTo
 }
 
 /// <summary>Specifies the load that a <see cref="LoadGenerator"/> produces.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LoadOptions
+internal sealed record LoadOptions
 {
     /// <summary>Gets the number of producers, each with one publish in flight. The default is 1.</summary>
     public int Producers { get; init; } = 1;

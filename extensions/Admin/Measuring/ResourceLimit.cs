@@ -1,11 +1,8 @@
-using System.ComponentModel;
-
 namespace Wiber.Client.Measuring;
 
 /// <summary>Tracks the use of a limited resource, such as memory or connections. This type is thread-safe.</summary>
 /// <param name="max">The limit.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ResourceLimit(long max)
+internal sealed class ResourceLimit(long max)
 {
     private long _used;
     private long _refused;

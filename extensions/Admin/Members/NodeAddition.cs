@@ -16,7 +16,7 @@ namespace Wiber.Client.Members;
 /// <param name="options">The client options.</param>
 /// <param name="request">The node to add.</param>
 /// <param name="tell">A callback that receives progress messages. It can run on any thread.</param>
-public sealed class NodeAddition(ClusterConfig config, WiberClientOptions options, NewNodeRequest request, Action<string> tell)
+internal sealed class NodeAddition(ClusterConfig config, WiberClientOptions options, NewNodeRequest request, Action<string> tell)
 {
     /// <summary>A node that gets no further for so long may have a fault that waiting does not mend.</summary>
     private static readonly TimeSpan StandstillMax = TimeSpan.FromSeconds(60);
@@ -322,7 +322,7 @@ internal readonly record struct CatchUpPosition(string? Role, long LastIndex, lo
 /// <param name="PeerPort">The peer port, or null for the default.</param>
 /// <param name="IsLearner">True to add a learner, which never votes.</param>
 /// <param name="IsStartedElsewhere">True to skip starting the node on this machine.</param>
-public sealed record NewNodeRequest(
+internal sealed record NewNodeRequest(
     string Id, string? Host, int? Port, int? PeerPort, bool IsLearner, bool IsStartedElsewhere)
 {
     /// <summary>
@@ -335,7 +335,7 @@ public sealed record NewNodeRequest(
 /// The exception that is thrown when a request to add or remove a node conflicts with the cluster configuration.
 /// </summary>
 /// <param name="message">The description of the conflict.</param>
-public sealed class MemberChangeException(string message) : Exception(message);
+internal sealed class MemberChangeException(string message) : Exception(message);
 
 /// <summary>Represents the result of adding or removing a node.</summary>
 /// <param name="Id">The node ID.</param>
@@ -345,4 +345,4 @@ public sealed class MemberChangeException(string message) : Exception(message);
 /// <param name="DataDirectory">
 /// The node's data directory, even after removal, or null if the node was not in cluster.toml.
 /// </param>
-public sealed record MemberChangeResult(string Id, string Outcome, string? Role, int? Pid, string? DataDirectory);
+internal sealed record MemberChangeResult(string Id, string Outcome, string? Role, int? Pid, string? DataDirectory);

@@ -13,7 +13,7 @@ namespace Wiber.Client.Members;
 /// <param name="options">The client options.</param>
 /// <param name="id">The node ID. It does not have to be in the configuration.</param>
 /// <param name="tell">A callback that receives progress messages. It can run on any thread.</param>
-public sealed class NodeRemoval(ClusterConfig config, WiberClientOptions options, string id, Action<string> tell)
+internal sealed class NodeRemoval(ClusterConfig config, WiberClientOptions options, string id, Action<string> tell)
 {
     /// <summary>Removes the node.</summary>
     /// <exception cref="MemberChangeException">The node does not exist.</exception>

@@ -7,7 +7,7 @@ namespace Wiber.Client.Mirroring;
 /// Mirrors topics from one live cluster to another, preserving partitions, settings, keys, headers, timestamps and consumer
 /// group offsets. Either side can be a Kafka cluster. Call one method at a time.
 /// </summary>
-public sealed class ClusterMirror
+internal sealed class ClusterMirror
 {
     /// <summary>The topic on the target that holds the checkpoints. It is created automatically, and is never mirrored.</summary>
     public const string CheckpointTopic = "wiber.mirror";

@@ -5,7 +5,7 @@ using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Mirroring;
 
-/// <summary>Represents the result of a <see cref="CutoverCheck"/>.</summary>
+/// <summary>Represents the result of a <c>CutoverCheck</c>.</summary>
 public sealed record CutoverReport
 {
     /// <summary>Gets a value indicating whether the source can be switched off.</summary>
@@ -22,7 +22,7 @@ public sealed record CutoverReport
 }
 
 /// <summary>Determines whether the source of a mirror can be switched off. It only reads, so a mirror can keep running.</summary>
-public sealed class CutoverCheck
+internal sealed class CutoverCheck
 {
     /// <summary>The minimum time for which the source must receive no message.</summary>
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(2);

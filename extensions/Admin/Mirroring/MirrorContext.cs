@@ -3,7 +3,7 @@ using Wiber.Client.Api;
 namespace Wiber.Client.Mirroring;
 
 /// <summary>Specifies what a <see cref="ClusterMirror"/> copies.</summary>
-public sealed record MirrorOptions
+internal sealed record MirrorOptions
 {
     /// <summary>Gets the topics to mirror, or an empty list for all.</summary>
     public IReadOnlyList<string> Topics { get; init; } = [];

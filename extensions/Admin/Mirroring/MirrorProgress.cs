@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Wiber.Client.Text;
 
@@ -6,8 +5,7 @@ namespace Wiber.Client.Mirroring;
 
 /// <summary>Describes how far a mirror is, and how long it will take.</summary>
 /// <param name="mirror">The mirror, which is about to start copying.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MirrorProgress(ClusterMirror mirror)
+internal sealed class MirrorProgress(ClusterMirror mirror)
 {
     private readonly long _start = Environment.TickCount64;
 

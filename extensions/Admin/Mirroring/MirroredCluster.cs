@@ -214,7 +214,7 @@ internal sealed class MirroredCluster(MirrorSide side, string name, int voters =
 /// <summary>Represents the source or target cluster of a mirror.</summary>
 /// <param name="Client">The client of the cluster.</param>
 /// <param name="IsKafka">Whether it is a Kafka cluster; see <see cref="Kafka.KafkaBridge"/>.</param>
-public sealed record MirrorSide(WiberClient Client, bool IsKafka)
+internal sealed record MirrorSide(WiberClient Client, bool IsKafka)
 {
     /// <summary>
     /// Gets a value indicating whether a <see cref="CutoverCheck"/> accepts this cluster as the target even if it has fewer replicas,

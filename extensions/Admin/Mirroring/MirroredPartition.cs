@@ -7,7 +7,7 @@ namespace Wiber.Client.Mirroring;
 /// Mirrors one partition, batch by batch. Its checkpoint is stored on the target, so mirroring resumes after any failure without
 /// loss or duplicates.
 /// </summary>
-public sealed class MirroredPartition
+internal sealed class MirroredPartition
 {
     /// <summary>The approximate size of a copy without its payload.</summary>
     private const int OverheadBytes = 96;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
 using Wiber.Client.Configuration;
@@ -9,8 +8,7 @@ namespace Wiber.Client.Processes;
 /// Finds unused ports for clusters that must not conflict with other programs. The ports are outside the ephemeral port range,
 /// so an outgoing connection cannot take the port of a node that is briefly down.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class FreePorts
+internal static class FreePorts
 {
     private const int First = 15_000;
     private const int Last = 32_000;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 using Wiber.Client.Files;
 using Wiber.Client.Logs;
@@ -6,8 +5,7 @@ using Wiber.Client.Logs;
 namespace Wiber.Client.Processes;
 
 /// <summary>Determines from a node's log files why it exited.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class LastWords
+internal static class LastWords
 {
     private const int LinesMax = 50;
     private const int CrashCharsMax = 4 * 1024;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
@@ -7,8 +6,7 @@ using Wiber.Client.Configuration;
 namespace Wiber.Client.Processes;
 
 /// <summary>Determines which nodes of a cluster run on this machine.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class LocalCluster
+internal static class LocalCluster
 {
     /// <summary>
     /// Determines whether every node is local and does not run, neither from this configuration nor from another directory.

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using Wiber.Client.Security;
 
@@ -8,8 +7,7 @@ namespace Wiber.Client.Processes;
 /// Locates the node executable: at the path in WIBER_NODE, otherwise near the running program, otherwise next to the installed
 /// CLI.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class NodeExecutable
+internal static class NodeExecutable
 {
     /// <summary>The environment variable that specifies the path of the node executable.</summary>
     public const string PathVariable = "WIBER_NODE";
@@ -46,19 +44,6 @@ public static class NodeExecutable
     }
 
     /// <summary>
-    /// Copies the node executable and its dependencies for a service, so that updating the original does not affect it.
-    /// </summary>
-    /// <param name="path">The result of <see cref="Locate()"/>.</param>
-    /// <param name="folder">The destination directory. Its contents are replaced.</param>
-    /// <exception cref="IOException">The copy cannot be written.</exception>
-    /// <exception cref="UnauthorizedAccessException">The caller lacks permission to write to the directory.</exception>
-    public static void CopyTo(string path, string folder)
-    {
-        ArgumentNullException.ThrowIfNull(folder);
-        StagedProgram.Create(path, folder).Commit();
-    }
-
-    /// <summary>
     /// Called by the node process. If it runs from a copy made by its launcher, keeps that copy from being deleted until the
     /// result is disposed.
     /// </summary>
@@ -86,8 +71,7 @@ public static class NodeExecutable
 }
 
 /// <summary>Locates the <c>wiber</c> CLI: near the running program, otherwise on the PATH.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ConsoleExecutable
+internal static class ConsoleExecutable
 {
     private static readonly ProgramFile Console = new("wiber", "Wiber.Tui");
 

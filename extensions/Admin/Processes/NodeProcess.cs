@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
@@ -16,8 +15,7 @@ namespace Wiber.Client.Processes;
 /// <param name="config">The cluster configuration.</param>
 /// <param name="node">The node.</param>
 /// <param name="options">The process options, or null to use the defaults.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProcessOptions? options = null)
+internal sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProcessOptions? options = null)
 {
     /// <summary>How long the system may take to act on a signal that a process cannot refuse.</summary>
     private static readonly TimeSpan SignalTimeout = TimeSpan.FromSeconds(5);
@@ -184,7 +182,7 @@ public sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodeProce
 }
 
 /// <summary>Specifies how node processes are started and stopped.</summary>
-public sealed record NodeProcessOptions
+internal sealed record NodeProcessOptions
 {
     /// <summary>Gets the path of the node executable, or null to locate it with <see cref="NodeExecutable"/>.</summary>
     public string? ExecutablePath { get; init; }
@@ -209,8 +207,7 @@ public sealed record NodeProcessOptions
 }
 
 /// <summary>Checks whether a local port is in use.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class PortState
+internal static class PortState
 {
     /// <summary>Determines whether a port is in use, or cannot be bound for another reason.</summary>
     /// <param name="host">The IP address, or a host name, which stands for its addresses on this machine.</param>

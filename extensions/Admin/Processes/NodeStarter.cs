@@ -198,7 +198,7 @@ internal sealed class NodeStarter(ClusterConfig config, NodeConfig node, NodePro
 }
 
 /// <summary>The exception that is thrown when a node fails to start. The message includes the node's error output.</summary>
-public sealed class NodeStartException : Exception
+internal sealed class NodeStartException : Exception
 {
     /// <summary>Initializes a new instance that describes a failed start.</summary>
     /// <param name="nodeId">The node ID.</param>
@@ -243,8 +243,7 @@ public sealed class NodeStartException : Exception
 }
 
 /// <summary>Defines the output with which a node started with <c>--detached</c> signals its launcher.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class DetachedNode
+internal static class DetachedNode
 {
     /// <summary>
     /// The line that the node writes to standard output when its ports are open, before it detaches from the terminal.

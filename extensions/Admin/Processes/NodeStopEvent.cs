@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.Versioning;
 
 namespace Wiber.Client.Processes;
@@ -8,8 +7,7 @@ namespace Wiber.Client.Processes;
 /// SIGTERM. The node registers for it at startup, and the stopping process sets it.
 /// </summary>
 [SupportedOSPlatform("windows")]
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeStopEvent : IDisposable
+internal sealed class NodeStopEvent : IDisposable
 {
     private readonly EventWaitHandle _handle;
     private readonly RegisteredWaitHandle _registration;
@@ -56,7 +54,7 @@ public sealed class NodeStopEvent : IDisposable
 }
 
 /// <summary>Specifies how a node stopped.</summary>
-public enum NodeStopOutcome
+internal enum NodeStopOutcome
 {
     /// <summary>The node was not running.</summary>
     WasDown,

@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.InteropServices;
 
 namespace Wiber.Client.Processes;
 
 /// <summary>Reads the limit on a process's open file descriptors, which include connections.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class OpenFileLimit
+internal static class OpenFileLimit
 {
     private const string Name = "Max open files";
 

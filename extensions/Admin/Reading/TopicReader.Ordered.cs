@@ -4,7 +4,7 @@ using Wiber.Client.Transport;
 
 namespace Wiber.Client.Reading;
 
-public sealed partial class TopicReader
+internal sealed partial class TopicReader
 {
     private static readonly TimeSpan OrderedPause = TimeSpan.FromMilliseconds(200);
 

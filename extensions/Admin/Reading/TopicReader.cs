@@ -8,7 +8,7 @@ namespace Wiber.Client.Reading;
 /// <summary>Reads a topic, or follows it through failures without losing or repeating a message.</summary>
 /// <param name="source">The topic to read.</param>
 /// <param name="report">A callback that receives the reason why following is waiting, once per reason.</param>
-public sealed partial class TopicReader(IMessageSource source, Action<string> report)
+internal sealed partial class TopicReader(IMessageSource source, Action<string> report)
 {
     private const int FetchLimit = 1000;
     private const int LastLimit = 10_000;
@@ -212,7 +212,7 @@ public sealed partial class TopicReader(IMessageSource source, Action<string> re
 }
 
 /// <summary>Provides the messages of a topic, from a cluster or a test double.</summary>
-public interface IMessageSource
+internal interface IMessageSource
 {
     /// <summary>Fetches one page without waiting for new messages.</summary>
     public Task<FetchAnswer> FetchAsync(FetchStart start, int limit, CancellationToken cancellationToken);
@@ -228,7 +228,7 @@ public interface IMessageSource
 /// <param name="filter">The filter, or null for all messages.</param>
 /// <param name="consistency">The consistency of reads that end. A reader that follows the topic reads locally.</param>
 /// <param name="order">The options for timestamp order, or null for log order.</param>
-public sealed class ClusterSource(
+internal sealed class ClusterSource(
     WiberClient client,
     string topic,
     int? partition = null,

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Formats.Asn1;
 using System.Net;
 using System.Security.Cryptography;
@@ -12,8 +11,7 @@ namespace Wiber.Client.Security;
 /// Manages a simple private certificate authority (CA) in a directory: <c>ca.pem</c>, <c>ca.key</c> and the certificates that
 /// it signs. Keys are ECDSA P-256 and readable only by their owner. Existing files are never overwritten.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CertificateMaker : IDisposable
+internal sealed class CertificateMaker : IDisposable
 {
     /// <summary>The default validity period of a certificate, in days.</summary>
     public const int DaysDefault = 825;
@@ -230,8 +228,7 @@ public sealed class CertificateMaker : IDisposable
 /// Reads and creates the URI subject alternative name that identifies a node in its certificate, alongside its hosts. A host
 /// name is not sufficient, because any certificate for a host named like a node could impersonate that node.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class NodeName
+internal static class NodeName
 {
     internal const string AlternativeNames = "2.5.29.17";
 

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Wiber.Client.Security;
 
 /// <summary>Represents the permissions of an accepted token until it is revoked.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Grant
+internal sealed class Grant
 {
     // Never disposed of: it has no timer, and whoever is cut off by it may look at it any time later.
     private readonly CancellationTokenSource _revoked = new();

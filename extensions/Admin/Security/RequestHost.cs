@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using Wiber.Client.Configuration;
@@ -9,8 +8,7 @@ namespace Wiber.Client.Security;
 /// Validates the Host header to prevent DNS rebinding, in which a web page points its own host name at this machine to gain the
 /// server's origin. It applies when nothing else distinguishes such a page from the user.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class RequestHost
+internal static class RequestHost
 {
     private const string Local = "localhost";
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
@@ -6,8 +5,7 @@ using System.Text;
 namespace Wiber.Client.Security;
 
 /// <summary>Specifies a SCRAM mechanism. The values are Kafka's.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum ScramMechanism
+internal enum ScramMechanism
 {
     /// <summary>SCRAM-SHA-256.</summary>
     Sha256 = 1,
@@ -17,8 +15,7 @@ public enum ScramMechanism
 }
 
 /// <summary>Represents the keys that verify a SCRAM login (RFC 5802). They do not suffice to log in.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ScramCredential
+internal sealed class ScramCredential
 {
     /// <summary>The minimum number of iterations, which is also the number used for tokens.</summary>
     public const int IterationsMin = 4_096;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -6,8 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Wiber.Client.Security;
 
 /// <summary>Represents a certificate with its private key and intermediate certificates.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ServerCertificate : IDisposable
+internal sealed class ServerCertificate : IDisposable
 {
     private ServerCertificate(X509Certificate2 certificate, X509Certificate2Collection between)
     {

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Wiber.Client.Api;
 
 namespace Wiber.Client.Security;
@@ -7,8 +6,7 @@ namespace Wiber.Client.Security;
 /// <param name="Name">The name of the token, for display and logs.</param>
 /// <param name="Role">The role.</param>
 /// <param name="Hash">The SHA-256 hash of the token.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TokenEntry(string Name, ApiRole Role, ReadOnlyMemory<byte> Hash)
+internal sealed record TokenEntry(string Name, ApiRole Role, ReadOnlyMemory<byte> Hash)
 {
     private static readonly Dictionary<ApiRole, TokenRights> RoleRights =
         Enum.GetValues<ApiRole>().ToDictionary(role => role, role => TokenRights.Of(role));

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
@@ -15,8 +14,7 @@ namespace Wiber.Client.Security;
 /// <c>expires=TIME</c> and by rules (<see cref="AccessRule"/>), so a version without them rejects the file and never grants
 /// too much. SCRAM keys are in lines of <c>#scram sha256 KEYS...</c>, which such a version ignores.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class TokenFile
+internal static class TokenFile
 {
     /// <summary>The maximum number of tokens in a file.</summary>
     public const int TokensMax = 1_000;
@@ -249,8 +247,7 @@ public static class TokenFile
 
 /// <summary>Represents the set of accepted tokens.</summary>
 /// <param name="tokens">The token entries.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TokenTable(IReadOnlyList<TokenEntry> tokens)
+internal sealed class TokenTable(IReadOnlyList<TokenEntry> tokens)
 {
     /// <summary>Gets the token entries.</summary>
     public IReadOnlyList<TokenEntry> Tokens => tokens;

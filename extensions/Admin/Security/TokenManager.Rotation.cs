@@ -4,7 +4,7 @@ using Wiber.Client.Files;
 
 namespace Wiber.Client.Security;
 
-public sealed partial class TokenManager
+internal sealed partial class TokenManager
 {
     /// <summary>Gives a token a new secret. This needs a majority, because only the cluster can store two secrets.</summary>
     /// <param name="name">The token's name.</param>

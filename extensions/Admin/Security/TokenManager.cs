@@ -13,7 +13,7 @@ namespace Wiber.Client.Security;
 /// </summary>
 /// <param name="client">A client of the cluster.</param>
 /// <param name="config">The cluster's configuration, or null if the cluster is known only by its addresses.</param>
-public sealed partial class TokenManager(WiberClient client, ClusterConfig? config)
+internal sealed partial class TokenManager(WiberClient client, ClusterConfig? config)
 {
     /// <summary>Nodes check their token file every second.</summary>
     private static readonly TimeSpan ReloadTimeout = TimeSpan.FromSeconds(6);

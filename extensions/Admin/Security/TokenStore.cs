@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Wiber.Client.Files;
 
@@ -8,8 +7,7 @@ namespace Wiber.Client.Security;
 /// Provides the API tokens from a token file, which is checked for changes every second. Clients whose token is removed or
 /// expires are disconnected. An unusable file is reported and leaves the tokens unchanged.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TokenStore : IAsyncDisposable
+internal sealed class TokenStore : IAsyncDisposable
 {
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
@@ -9,8 +8,7 @@ using Wiber.Client.Security.Accounts;
 namespace Wiber.Client.Services;
 
 /// <summary>Runs the nodes of one cluster as system services, which start with the machine and restart after a failure.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class ServiceManager
+internal abstract class ServiceManager
 {
     internal const string Prefix = "wiber@";
 

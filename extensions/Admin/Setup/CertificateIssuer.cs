@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
@@ -9,8 +8,7 @@ namespace Wiber.Client.Setup;
 /// <param name="config">The cluster configuration.</param>
 /// <param name="days">The validity period of new certificates.</param>
 /// <param name="tell">A callback that receives a message for each step.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CertificateIssuer(ClusterConfig config, int days, Action<string> tell)
+internal sealed class CertificateIssuer(ClusterConfig config, int days, Action<string> tell)
 {
     /// <summary>The path of the CA certificate, relative to a cluster.toml that does not specify another.</summary>
     internal const string AuthorityDefault = "tls/ca.pem";
@@ -127,5 +125,4 @@ public sealed class CertificateIssuer(ClusterConfig config, int days, Action<str
 /// <param name="Created">The paths of the new files.</param>
 /// <param name="Kept">The names that already had a certificate.</param>
 /// <param name="EnabledTls">True if the <c>[tls]</c> table was added to cluster.toml.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record IssuedCertificates(string Authority, IReadOnlyList<string> Created, IReadOnlyList<string> Kept, bool EnabledTls);

@@ -13,7 +13,7 @@ namespace Wiber.Client.Setup;
 /// Renews node certificates without a restart. The CA signs each node's existing public key again, so no private key crosses the
 /// network.
 /// </summary>
-public sealed class CertificateRenewal : IDisposable
+internal sealed class CertificateRenewal : IDisposable
 {
     private readonly ClusterConfig _config;
     private readonly WiberClient _client;

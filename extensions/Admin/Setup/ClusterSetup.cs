@@ -9,7 +9,7 @@ using Wiber.Client.Security;
 namespace Wiber.Client.Setup;
 
 /// <summary>Writes the files of a new cluster, and the bundles that install its nodes on their hosts.</summary>
-public static class ClusterSetup
+internal static class ClusterSetup
 {
     /// <summary>Writes a cluster.toml for nodes on this machine, on the default ports or the next free ones.</summary>
     /// <param name="path">The absolute path of the file.</param>
@@ -194,7 +194,7 @@ public static class ClusterSetup
 }
 
 /// <summary>Specifies the settings of a new cluster on several hosts.</summary>
-public sealed record ClusterSetupOptions
+internal sealed record ClusterSetupOptions
 {
     /// <summary>Gets the cluster name. The default is <c>wiber</c>.</summary>
     public string Name { get; init; } = "wiber";
@@ -215,5 +215,5 @@ public sealed record ClusterSetupOptions
 /// <param name="AuthorityKey">The path of the CA key, which must stay off the hosts.</param>
 /// <param name="Login">The path of the admin token, which clients of this cluster.toml use by default.</param>
 /// <param name="Bundles">The bundle of each node.</param>
-public sealed record CreatedCluster(
+internal sealed record CreatedCluster(
     string Config, string Authority, string AuthorityKey, string Login, IReadOnlyList<WrittenBundle> Bundles);

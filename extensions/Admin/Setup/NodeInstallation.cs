@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
@@ -17,8 +16,7 @@ namespace Wiber.Client.Setup;
 /// </summary>
 /// <param name="request">The bundle, and how to install it.</param>
 /// <param name="tell">A callback that receives progress messages. It can run on any thread.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeInstallation(InstallRequest request, Action<string> tell)
+internal sealed class NodeInstallation(InstallRequest request, Action<string> tell)
 {
     internal Func<ClusterConfig, bool, ServiceManager> OpenServices { get; init; } = ServiceManager.Of;
 
@@ -296,8 +294,7 @@ public sealed class NodeInstallation(InstallRequest request, Action<string> tell
 
 /// <summary>Specifies a bundle for <see cref="NodeInstallation"/> to install.</summary>
 /// <param name="BundlePath">The path of the bundle.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record InstallRequest(string BundlePath)
+internal sealed record InstallRequest(string BundlePath)
 {
     /// <summary>
     /// Gets the path of the cluster.toml to write. If null, WIBER_CONFIG is used; otherwise a system directory for a system service,
@@ -327,5 +324,4 @@ public sealed record InstallRequest(string BundlePath)
 /// <param name="DataDirectory">Its data directory.</param>
 /// <param name="Service">The name of its service, or null.</param>
 /// <param name="Pid">Its process ID, or null if that is unknown.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record InstalledNode(string Id, string Config, string DataDirectory, string? Service, int? Pid);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 
 namespace Wiber.Client.Text;
@@ -7,8 +6,7 @@ namespace Wiber.Client.Text;
 /// Makes <see cref="Console"/> output lossless. On Windows, .NET otherwise converts it to the console code page, even for files
 /// and pipes, and replaces unsupported characters with question marks.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class StandardText
+internal static class StandardText
 {
     /// <summary>
     /// Switches redirected output to UTF-8. A console receives UTF-16, which works with any code page, so the code page is left

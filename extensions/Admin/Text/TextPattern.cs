@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 
 namespace Wiber.Client.Text;
 
@@ -7,8 +6,7 @@ namespace Wiber.Client.Text;
 /// Searches UTF-8 data for a string, ignoring the case of A to Z. It skips to candidate positions and never backtracks (Knuth,
 /// Morris and Pratt, 1977), so it runs in linear time on any payload.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TextPattern
+internal sealed class TextPattern
 {
     private readonly byte[] _folded;
     private readonly int[] _fallback;

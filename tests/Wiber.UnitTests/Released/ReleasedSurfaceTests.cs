@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.PowerShell;
@@ -25,16 +26,37 @@ public sealed class ReleasedSurfaceTests(SingleNode node) : IClassFixture<Single
     private static readonly string Root = Path.Combine(Folder(), "..", "..", "..");
     private static readonly UpgradeSteps Steps = new(File.ReadAllText(Path.Combine(Root, "CHANGELOG.md")));
 
+    /// <summary>The types that were public in the last release, although its manual neither showed nor needed them.</summary>
+    private static readonly string[] Undocumented = File.ReadAllLines(Path.Combine(Folder(), "undocumented.txt"));
+
     [Theory]
     [InlineData("Wiber.Client")]
     [InlineData("extensions/Admin")]
     [InlineData("extensions/Hosting")]
     [InlineData("extensions/Testing")]
-    public void The_changelog_names_every_member_that_a_library_has_removed(string project)
+    public void The_changelog_names_every_documented_member_that_a_library_has_removed(string project)
     {
         IEnumerable<string> removed = File.ReadLines(Path.Combine(Root, project, "PublicAPI.Unshipped.txt"))
-            .Where(line => line.StartsWith("*REMOVED*", StringComparison.Ordinal));
-        Assert.Empty(Steps.FindUnnamed(removed.Select(UpgradeSteps.NameOfMember)));
+            .Where(line => line.StartsWith("*REMOVED*", StringComparison.Ordinal))
+            .Select(UpgradeSteps.NameOfMember)
+            .Where(name => !Undocumented.Any(type => $"{name}.".StartsWith($"{type}.", StringComparison.Ordinal)));
+        Assert.Empty(Steps.FindUnnamed(removed));
+    }
+
+    [Fact]
+    public void The_manual_shows_no_type_that_counts_as_undocumented()
+    {
+        IEnumerable<string> pages = ((string[])[".", "docs/guides", "docs/reference", "Wiber.Client", "extensions/Admin", "extensions/Hosting"])
+            .SelectMany(folder => Directory.GetFiles(Path.Combine(Root, folder), "*.md"))
+            .Where(page => Path.GetFileName(page) is not ("CHANGELOG.md" or "CONTRIBUTING.md"));
+        IEnumerable<string> words =
+            from page in pages
+            from code in Regex.Matches(File.ReadAllText(page), @"(?s)```(?:csharp(?<code>.*?)|.*?)```|`(?<code>[^`]+)`")
+            from word in Regex.Matches(code.Groups["code"].Value, @"(?<![\w-])\w+")
+            select word.Value;
+
+        Assert.Contains("WiberClient", words);
+        Assert.Empty(Undocumented.Select(type => type.Split('.')[^1]).Intersect(words));
     }
 
     [Fact]

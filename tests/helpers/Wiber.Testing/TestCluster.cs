@@ -130,7 +130,7 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    public NodeProcess Node(string id) => _processes[id];
+    internal NodeProcess Node(string id) => _processes[id];
 
     /// <summary>A node's addresses and data folder, from its own cluster.toml.</summary>
     public NodeConfig Address(string id) => Node(id).Node;

@@ -7,9 +7,9 @@ namespace Wiber.Testing;
 public static class TestRestore
 {
     /// <summary>Keeps all tokens and schedules.</summary>
-    public static RestoreOptions Replacement { get; } = new() { As = RestoreMode.Replacement, KeepTokens = ["*"] };
+    internal static RestoreOptions Replacement { get; } = new() { As = RestoreMode.Replacement, KeepTokens = ["*"] };
 
     /// <summary>Restores the folder of the first node.</summary>
-    public static Task RunAsync(ClusterConfig config, BackupFile backup) =>
+    internal static Task RunAsync(ClusterConfig config, BackupFile backup) =>
         new OfflineBackups(config) { RestoreOptions = Replacement }.RestoreAsync(backup);
 }

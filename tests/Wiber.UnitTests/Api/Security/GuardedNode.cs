@@ -23,7 +23,7 @@ public class GuardedNode : SingleNode
     public string TokenOf(ApiRole role) => _tokens[role];
 
     /// <summary>Adds a token to the token file, and waits until the node accepts it.</summary>
-    public async Task<string> AddTokenAsync(string name, ApiRole role, TokenRights rights)
+    internal async Task<string> AddTokenAsync(string name, ApiRole role, TokenRights rights)
     {
         string token = TokenFile.Add(Cluster.Security.Tokens!, name, role, rights);
         await TestCluster.WaitUntilAsync(

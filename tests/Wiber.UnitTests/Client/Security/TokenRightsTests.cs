@@ -19,7 +19,7 @@ public sealed class TokenRightsTests
     [InlineData("allow:all:topic:* deny:read:topic:shop.*", AccessOperation.Read, "bank", true)]
     [InlineData("allow:read:topic:shop deny:all:topic:*", AccessOperation.Describe, "shop", false)]
     [InlineData("", AccessOperation.Describe, "shop", false)]
-    public void An_operation_needs_an_allowing_rule_and_no_denying_one(string rules, AccessOperation operation, string topic, bool isAllowed) =>
+    internal void An_operation_needs_an_allowing_rule_and_no_denying_one(string rules, AccessOperation operation, string topic, bool isAllowed) =>
         Assert.Equal(isAllowed, TokenRights.Parse(rules).Allows(operation, ResourceKind.Topic, topic));
 
     [Fact]

@@ -46,7 +46,7 @@ public sealed class HostedCluster : IAsyncDisposable
     /// <summary>The options that point the CLI on the client's host at this cluster, with the admin token.</summary>
     public string[] CliOptions => ["--config", _folders.LoadForClient().FilePath, "--token-file", _folders.ClientTokenFile!];
 
-    public NodeProcess Node(string id) => _processes[id];
+    internal NodeProcess Node(string id) => _processes[id];
 
     /// <summary>Starts all nodes and waits until they are healthy.</summary>
     /// <returns>The leader.</returns>
