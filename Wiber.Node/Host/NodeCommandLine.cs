@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Wiber.Client.Backups;
@@ -8,17 +9,6 @@ namespace Wiber.Node.Host;
 /// <summary>The daemon's command line.</summary>
 internal sealed record NodeCommandLine(string Id, string? ConfigPath, string? DataRoot, bool IsDetached)
 {
-    private const string Detached = "--detached";
-    private const string Service = "--service";
-    private const string Backup = "--backup";
-    private const string Restore = "--restore";
-    private const string RestoreAs = "--as";
-    private const string KeepTokens = "--keep-tokens";
-    private const string AcceptLoss = "--accept-loss";
-    private const string LogFormatName = "--log-format";
-    private const string ClockOffset = "--test-clock-offset-ms";
-    private const string ClockDrift = "--test-clock-drift-ppm";
-    private const string ClockStep = "--test-clock-step-ms";
     private const int WrongMsMax = 3_600_000;
 
     public const string Help = """
@@ -78,125 +68,76 @@ internal sealed record NodeCommandLine(string Id, string? ConfigPath, string? Da
         [NotNullWhen(true)] out NodeCommandLine? commandLine,
         [NotNullWhen(false)] out string? problem)
     {
-        var values = new Dictionary<string, string?>(StringComparer.Ordinal);
-        commandLine = null;
-        for (int i = 0; i < arguments.Count; i++)
+        var id = new Option<string>("--id");
+        var config = new Option<string>("--config");
+        var dataRoot = new Option<string>("--data-root");
+        var detached = new Option<bool>("--detached");
+        var service = new Option<bool>("--service");
+        Option<string> logFormat = new Option<string>("--log-format").AcceptOnlyFromAmong("text", "json");
+        var backup = new Option<string>("--backup");
+        var restore = new Option<string>("--restore");
+        var restoreAs = new Option<RestoreMode?>("--as");
+        var keepTokens = new Option<string>("--keep-tokens") { Arity = ArgumentArity.ZeroOrOne };
+        var acceptLoss = new Option<bool>("--accept-loss");
+        Option<int> offsetMs = CreateClockOption("--test-clock-offset-ms", WrongMsMax);
+        Option<int> driftPpm = CreateClockOption("--test-clock-drift-ppm", 10_000);
+        Option<int> stepMs = CreateClockOption("--test-clock-step-ms", WrongMsMax);
+        var command = new Command("wiber-node")
         {
-            string name = arguments[i];
-            string? value = null;
-            int equals = name.IndexOf('=', StringComparison.Ordinal);
-            if (equals > 0)
-            {
-                (name, value) = (name[..equals], name[(equals + 1)..]);
-            }
-
-            if (name is not ("--id" or "--config" or "--data-root" or Detached or Service
-                or LogFormatName or Backup or Restore or ClockOffset or ClockDrift or ClockStep or RestoreAs or KeepTokens or AcceptLoss))
-            {
-                problem = $"unknown argument {name}; see wiber-node --help";
-                return false;
-            }
-
-            if (name is not (Detached or Service or AcceptLoss) && value is null)
-            {
-                if (++i == arguments.Count)
-                {
-                    problem = $"{name} requires a value";
-                    return false;
-                }
-
-                value = arguments[i];
-            }
-
-            if (!values.TryAdd(name, value))
-            {
-                problem = $"{name} is specified more than once";
-                return false;
-            }
-        }
-
-        if (values.GetValueOrDefault("--id") is not { Length: > 0 } id)
-        {
-            problem = "--id is required: specify which node of cluster.toml to run";
-            return false;
-        }
-
-        if (values.ContainsKey(Backup) && values.ContainsKey(Restore))
-        {
-            problem = $"{Backup} and {Restore} cannot be used together";
-            return false;
-        }
-
-        var restoreOptions = new RestoreOptions
-        {
-            As = Enum.TryParse(values.GetValueOrDefault(RestoreAs), ignoreCase: true, out RestoreMode mode) ? mode : null,
-            KeepTokens = values.GetValueOrDefault(KeepTokens)?.Split(',', StringSplitOptions.RemoveEmptyEntries),
-            AcceptLoss = values.ContainsKey(AcceptLoss),
+            id, config, dataRoot, detached, service, logFormat, backup, restore, restoreAs, keepTokens, acceptLoss, offsetMs, driftPpm, stepMs,
         };
-        if (values.ContainsKey(RestoreAs) && restoreOptions.As is not (RestoreMode.Replacement or RestoreMode.Copy))
+
+        // A path may begin with @.
+        ParseResult parsed = command.Parse(arguments, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        if (parsed.Errors.Count > 0)
         {
-            problem = $"{RestoreAs} must be replacement or copy, not \"{values[RestoreAs]}\"";
+            (commandLine, problem) = (null, $"{parsed.Errors[0].Message.ReplaceLineEndings("").Replace('\t', ' ')} See wiber-node --help.");
             return false;
         }
 
-        if (restoreOptions != new RestoreOptions() && !values.ContainsKey(Restore))
-        {
-            problem = $"{RestoreAs}, {KeepTokens} and {AcceptLoss} require {Restore}";
-            return false;
-        }
-
-        bool isService = values.ContainsKey(Service);
-        if (isService && !OperatingSystem.IsWindows())
-        {
-            problem = $"{Service} is supported only on Windows";
-            return false;
-        }
-
-        if (!TryParseNumber(values, ClockOffset, WrongMsMax, out int offsetMs, out problem)
-            || !TryParseNumber(values, ClockDrift, 10_000, out int driftPpm, out problem)
-            || !TryParseNumber(values, ClockStep, WrongMsMax, out int stepMs, out problem))
-        {
-            return false;
-        }
-
-        if (!TryParseFormat(values.GetValueOrDefault(LogFormatName), out LogFormat? format))
-        {
-            problem = $"{LogFormatName} must be text or json, not \"{values[LogFormatName]}\"";
-            return false;
-        }
-
+        // An empty list of tokens revokes all.
+        string? keptTokens = parsed.GetResult(keepTokens) is null ? null : parsed.GetValue(keepTokens) ?? "";
+        bool isService = parsed.GetValue(service);
         commandLine = new NodeCommandLine(
-            id, values.GetValueOrDefault("--config"), values.GetValueOrDefault("--data-root"), isService || values.ContainsKey(Detached))
+            parsed.GetValue(id) ?? "", parsed.GetValue(config), parsed.GetValue(dataRoot), isService || parsed.GetValue(detached))
         {
             IsService = isService,
-            LogFormat = format,
-            BackupPath = values.GetValueOrDefault(Backup),
-            RestorePath = values.GetValueOrDefault(Restore),
-            RestoreOptions = restoreOptions,
-            TestClock = new ClockShift(offsetMs, driftPpm, stepMs),
+            LogFormat = Enum.TryParse(parsed.GetValue(logFormat), ignoreCase: true, out LogFormat format) ? format : null,
+            BackupPath = parsed.GetValue(backup),
+            RestorePath = parsed.GetValue(restore),
+            RestoreOptions = new RestoreOptions
+            {
+                As = parsed.GetValue(restoreAs),
+                KeepTokens = keptTokens?.Split(',', StringSplitOptions.RemoveEmptyEntries),
+                AcceptLoss = parsed.GetValue(acceptLoss),
+            },
+            TestClock = new ClockShift(parsed.GetValue(offsetMs), parsed.GetValue(driftPpm), parsed.GetValue(stepMs)),
         };
-        return true;
+        problem = commandLine.FindProblem();
+        return problem is null;
     }
 
-    private static bool TryParseFormat(string? text, out LogFormat? format)
+    private static Option<int> CreateClockOption(string name, int max) => new(name)
     {
-        format = text switch
+        CustomParser = result =>
         {
-            "text" => Wiber.Client.Configuration.LogFormat.Text,
-            "json" => Wiber.Client.Configuration.LogFormat.Json,
-            _ => null,
-        };
-        return text is null || format is not null;
-    }
+            string text = result.Tokens[0].Value;
+            if (!int.TryParse(text, CultureInfo.InvariantCulture, out int number) || number < -max || number > max)
+            {
+                result.AddError($"{name} must be an integer from -{max} to {max}, not \"{text}\".");
+            }
 
-    private static bool TryParseNumber(
-        Dictionary<string, string?> values, string name, int max, out int number, [NotNullWhen(false)] out string? problem)
+            return number;
+        },
+    };
+
+    private string? FindProblem() => this switch
     {
-        number = 0;
-        string? text = values.GetValueOrDefault(name);
-        bool isNumber = text is null
-            || (int.TryParse(text, CultureInfo.InvariantCulture, out number) && number >= -max && number <= max);
-        problem = isNumber ? null : $"{name} must be an integer from -{max} to {max}, not \"{text}\"";
-        return isNumber;
-    }
+        { Id: "" } => "--id is required: specify which node of cluster.toml to run",
+        { BackupPath: not null, RestorePath: not null } => "--backup and --restore cannot be used together",
+        { RestoreOptions.As: not (null or RestoreMode.Replacement or RestoreMode.Copy) } => "--as must be replacement or copy",
+        { RestorePath: null } when RestoreOptions != new RestoreOptions() => "--as, --keep-tokens and --accept-loss require --restore",
+        { IsService: true } when !OperatingSystem.IsWindows() => "--service is supported only on Windows",
+        _ => null,
+    };
 }

@@ -53,7 +53,7 @@ public sealed class DaemonTests : IDisposable
     [Theory]
     [InlineData("--id is required")]
     [InlineData("node \"n9\" is not defined", "--id", "n9")]
-    [InlineData("unknown argument", "--id", "n1", "--what")]
+    [InlineData("argument '--what'", "--id", "n1", "--what")]
     public async Task Wrong_usage_exits_with_two(string expected, params string[] arguments)
     {
         string file = Write("[cluster]\nname = \"x\"\n[[node]]\nid = \"n1\"\nhost = \"127.0.0.1\"\nport = 1\n");

@@ -1,3 +1,4 @@
+using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Node.Host;
 
@@ -25,6 +26,16 @@ public sealed class NodeCommandLineTests
     }
 
     [Theory]
+    [InlineData("--keep-tokens=a,b", "a", "b")]
+    [InlineData("--keep-tokens=")]
+    public void A_restore_takes_the_options_that_the_CLI_passes(string option, params string[] kept)
+    {
+        Assert.True(NodeCommandLine.TryParse(["--id", "n1", "--as=Copy", option, "--restore", "@b"], out NodeCommandLine? parsed, out _));
+        Assert.Equal(("@b", RestoreMode.Copy), (parsed.RestorePath, parsed.RestoreOptions.As));
+        Assert.Equal(kept, parsed.RestoreOptions.KeepTokens);
+    }
+
+    [Theory]
     [InlineData("text", LogFormat.Text)]
     [InlineData("json", LogFormat.Json)]
     [InlineData(null, null)]
@@ -36,14 +47,19 @@ public sealed class NodeCommandLineTests
     }
 
     [Theory]
-    [InlineData("--log-format must be text or json, not \"xml\"", "--id", "n1", "--log-format", "xml")]
+    [InlineData("'xml' not recognized. Must be one of: 'text' 'json'", "--id", "n1", "--log-format", "xml")]
     [InlineData("from -10000 to 10000, not \"x\"", "--id", "n1", "--test-clock-drift-ppm", "x")]
     [InlineData("from -3600000 to 3600000", "--id", "n1", "--test-clock-offset-ms", "-2147483648")]
     [InlineData("--id is required")]
-    [InlineData("--id requires a value", "--id")]
-    [InlineData("unknown argument --port", "--id", "n1", "--port", "1")]
-    [InlineData("specified more than once", "--id", "n1", "--id", "n2")]
+    [InlineData("missing for option: '--id'", "--id")]
+    [InlineData("argument '--port'", "--id", "n1", "--port", "1")]
+    [InlineData("'--id' expects a single argument", "--id", "n1", "--id", "n2")]
     [InlineData("--id is required", "--id", "")]
+    [InlineData("'--test-clock-step-ms'", "--id", "n1", "--test-clock-step-ms")]
+    [InlineData("cannot be used together", "--id", "n1", "--backup", "a", "--restore", "b")]
+    [InlineData("require --restore", "--id", "n1", "--keep-tokens=")]
+    [InlineData("'clone'", "--id", "n1", "--restore", "b", "--as", "clone")]
+    [InlineData("--as must be", "--id", "n1", "--restore", "b", "--as", "7")]
     public void Problems_are_named(string expected, params string[] arguments)
     {
         Assert.False(NodeCommandLine.TryParse(arguments, out _, out string? problem));
