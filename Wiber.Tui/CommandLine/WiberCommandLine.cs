@@ -43,35 +43,47 @@ internal static class WiberCommandLine
         }
 
         ParseResult parsed = root.Parse(TextArguments.Protect(args, root), Configuration);
-        if (CommandNames.WithoutList(args, parsed) is { } shortened)
-        {
-            parsed = root.Parse(shortened, Configuration);
-        }
-
-        string? correction = OptionNames.Correct(parsed, string.Join(' ', Path(parsed.CommandResult).Skip(1)));
         string[] errors =
             [.. EmptyValues.Find(parsed.CommandResult), .. parsed.Errors.Count == 0 ? AmbiguousOptions.Find(parsed) : []];
-        if (errors.Length + parsed.Errors.Count > 0 && parsed.Action is not (HelpWithNotes or PrintVersion))
+        if (errors.Length + parsed.Errors.Count == 0 || parsed.Action is HelpWithNotes or PrintVersion)
         {
-            // After an unknown command every argument is an error too, so only the command is reported.
-            (string Error, string? Command)? unknown = CommandNames.Correct(parsed);
-            foreach (string message in
-                errors.Length > 0 ? errors : (unknown?.Error ?? correction) is { } error ? [error] : parsed.Errors.Select(Describe).Distinct())
+            return await InvokeAsync(parsed, streams, cancellationToken);
+        }
+
+        if (errors.Length > 0 || !ReportUnknownCommand(parsed, streams.Error))
+        {
+            foreach (string message in errors.Length > 0 ? errors : parsed.Errors.Select(Describe).Distinct())
             {
                 streams.Error.WriteLine($"wiber: {message}");
             }
 
-            streams.Error.WriteLine($"Try: {unknown?.Command ?? string.Join(' ', Path(parsed.CommandResult))} --help");
-            return ExitCode.Usage;
+            streams.Error.WriteLine($"Try: {string.Join(' ', Path(parsed.CommandResult))} --help");
         }
 
-        int exitCode = await InvokeAsync(parsed, streams, cancellationToken);
-        if (exitCode != ExitCode.Done && correction is not null)
+        return ExitCode.Usage;
+    }
+
+    /// <summary>After an unknown command every argument is an error too, so only the command is reported.</summary>
+    private static bool ReportUnknownCommand(ParseResult parsed, TextWriter error)
+    {
+        if (parsed.UnmatchedTokens is not [[not '-', ..] word, ..])
         {
-            streams.Error.WriteLine($"wiber: {correction}");
+            return false;
         }
 
-        return exitCode;
+        // The parser skips the unknown word, and takes "start" in "job start mail" for a command.
+        IEnumerable<Token> before = parsed.Tokens.TakeWhile(token => token.Value != word).Where(token => token.Type == TokenType.Command);
+        ParseResult alone = parsed.RootCommandResult.Command.Parse([.. before.Select(token => token.Value), word], Configuration);
+        if (alone.Action is not ParseErrorAction suggestion || alone.CommandResult.Command.Subcommands.Count == 0)
+        {
+            return false;
+        }
+
+        error.WriteLine($"wiber: unknown command \"{word}\"");
+        suggestion.ShowHelp = false;
+        alone.Invoke(new InvocationConfiguration { Output = error, Error = TextWriter.Null });
+        error.WriteLine($"Try: {string.Join(' ', Path(alone.CommandResult))} --help");
+        return true;
     }
 
     private static bool HasTerminal(CommandStreams streams) => streams is { IsInputTerminal: true, IsOutputTerminal: true };
@@ -159,8 +171,26 @@ internal static class WiberCommandLine
             foreach (Verb verb in verbs.Select(create => create(runner)))
             {
                 verb.Section = section;
-                CommandNames.AddAliases(verb);
+                AddAliases(verb);
                 root.Subcommands.Add(verb);
+            }
+        }
+    }
+
+    /// <summary>Makes <c>list</c>, <c>delete</c> and <c>remove</c> aliases of the subcommands that have those effects.</summary>
+    private static void AddAliases(Command parent)
+    {
+        foreach (Command command in parent.Subcommands)
+        {
+            string[] names = command.Name switch
+            {
+                "delete" or "remove" or "revoke" or "uninstall" => ["delete", "remove"],
+                "status" => ["list"],
+                _ => [],
+            };
+            foreach (string name in names.Except([command.Name]))
+            {
+                command.Aliases.Add(name);
             }
         }
     }

@@ -88,16 +88,13 @@ internal static class JobsVerb
 
     private static async Task<int> ListAsync(CommandContext context, WiberClient client, JobSelection selection, string? queue, long? max)
     {
-        string[] queues = queue is null or CommandNames.List
+        string[] queues = queue is null
             ? [.. (await client.GetGroupsAsync(context.CancellationToken)).Where(each => each.Kind == "queue").Select(each => each.Group)]
             : [queue];
-
-        // The word is the name of a queue if there is such a queue.
-        queues = queues.Contains(queue) ? [queue!] : queues;
         int limit = (int?)max ?? (context.Streams.IsOutputTerminal ? TableRows : int.MaxValue);
         JobFilter filter = selection.ReadFilter(context.Arguments);
-        RunJobs? run = filter.Run is null || queues.Contains(queue) ? null : new(client, filter);
-        var printer = new JobPrinter(context, needsQueue: !queues.Contains(queue));
+        RunJobs? run = filter.Run is null || queue is not null ? null : new(client, filter);
+        var printer = new JobPrinter(context, needsQueue: queue is null);
         using (var progress = new ProgressLine(context.Streams) { IsHidden = printer.IsVisible })
         {
             IAsyncEnumerable<IReadOnlyList<QueueJob>> pages = run?.ListAsync(limit, context.CancellationToken)

@@ -41,13 +41,17 @@ public sealed class CommandLineTests : IDisposable
     }
 
     [Theory]
-    [InlineData("topics list")]
-    [InlineData("groups --json list")]
-    [InlineData("jobs list render --state dead")]
-    [InlineData("transactions list")]
-    [InlineData("quotas list")]
-    public async Task A_command_that_lists_by_default_accepts_list(string arguments) => Assert.Equal(
-        ExitCode.NoLeader, (await ConsoleRun.OfAsync([.. arguments.Split(' '), "--timeout", "0.1", "--config", _config])).ExitCode);
+    [InlineData("recieve chat", "recieve", "receive", "wiber")]
+    [InlineData("job start mail hello", "job", "jobs", "wiber")]
+    [InlineData("queue craete mail", "craete", "create", "wiber queue")]
+    public async Task An_unknown_command_is_reported_alone_with_a_spelling_suggestion(string arguments, string word, string meant, string parent)
+    {
+        ConsoleRun run = await ConsoleRun.OfAsync([.. arguments.Split(' '), "--config", _config]);
+
+        string[] lines = run.Error.ReplaceLineEndings("\n").Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Assert.Equal((ExitCode.Usage, ""), (run.ExitCode, run.Output));
+        Assert.Equal([$"wiber: unknown command \"{word}\"", meant, $"Try: {parent} --help"], [lines[0], .. lines[2..]]);
+    }
 
     [Theory]
     [MemberData(nameof(Verbs))]
@@ -72,29 +76,14 @@ public sealed class CommandLineTests : IDisposable
 
     [Theory]
     [InlineData("frobnicate", "frobnicate")]
-    [InlineData("publish chat hello", "did you mean wiber send?")]
-    [InlineData("consume chat", "did you mean wiber receive?")]
-    [InlineData("queues", "did you mean wiber queue list?")]
-    [InlineData("dashboard", "did you mean wiber gateway?")]
-    [InlineData("ps", "did you mean wiber status?")]
-    [InlineData("tail chat", "did you mean wiber receive TOPIC --follow?\nTry: wiber receive --help")]
-    [InlineData("job start mail hello", "did you mean wiber queue start?")]
-    [InlineData("jobs start mail hello", "did you mean wiber queue start?")]
-    [InlineData("jobs mail intro", "wiber jobs show mail intro")]
-    [InlineData("worker mail", "wiber queue run mail -- PROGRAM")]
-    [InlineData("queue purge mail", "did you mean wiber jobs cancel QUEUE --state waiting?")]
-    [InlineData("queue start mail hello --in 5m", "did you mean wiber queue start QUEUE --delay TIME?")]
-    [InlineData("queue start mail --in 5m", "did you mean wiber queue start QUEUE --delay TIME?")]
-    [InlineData("queue retry --all", "did you mean wiber jobs retry QUEUE --state dead?")]
-    [InlineData("workers", "did you mean wiber queue show QUEUE?")]
-    [InlineData("queue rm mail", "did you mean wiber queue delete?")]
-    [InlineData("runs nightly", "did you mean wiber schedule history?")]
-    [InlineData("cluster start", "did you mean wiber up?")]
+    [InlineData("jobs mail intro", "intro")]
+    [InlineData("queue start mail hello --in 5m", "--in")]
+    [InlineData("queue start mail --in 5m", "5m")]
+    [InlineData("queue start mail --later", "unknown option --later")]
     [InlineData("topics remove", "TOPIC is missing")]
     [InlineData("groups remove", "GROUP is missing")]
     [InlineData("schedule delete", "NAME is missing")]
     [InlineData("token remove", "NAME is missing")]
-    [InlineData("recieve chat", "unknown command \"recieve\"; did you mean receive?")]
     [InlineData("send", "TOPIC")]
     [InlineData("kill", "NODE")]
     [InlineData("cut", "NODE")]

@@ -15,7 +15,7 @@ public sealed class EmptyValueTests
 
     [Theory]
     [InlineData("--config", "", "status")]
-    [InlineData("topics", "list", "-c", "")]
+    [InlineData("topics", "-c", "")]
     public async Task An_empty_configuration_is_a_usage_error(params string[] args)
     {
         ConsoleRun run = await ConsoleRun.OfAsync(args);
