@@ -1,7 +1,6 @@
 using System.Management.Automation;
 using Wiber.PowerShell.Cluster;
 using Wiber.PowerShell.Connection;
-using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Handlers;
 using Wiber.PowerShell.Pipeline;
 
@@ -14,14 +13,10 @@ public sealed class ModuleCleanup : IModuleAssemblyInitializer, IModuleAssemblyC
 {
     void IModuleAssemblyInitializer.OnImport()
     {
+        TomlynContext.Register();
         foreach (string obstacle in Enum.GetValues<EngineFeatures>().Select(EngineInternals.FindObstacle).OfType<string>())
         {
             FindCaller()?.WriteWarning(obstacle);
-        }
-
-        if (FindCaller() is PSCmdlet import)
-        {
-            import.SessionState.InvokeCommand.CommandNotFoundAction += UnknownCommand.OnNotFound;
         }
     }
 
@@ -29,11 +24,6 @@ public sealed class ModuleCleanup : IModuleAssemblyInitializer, IModuleAssemblyC
     public void OnRemove(PSModuleInfo psModuleInfo)
     {
         Cmdlet? caller = FindCaller();
-        if (caller is PSCmdlet removal)
-        {
-            removal.SessionState.InvokeCommand.CommandNotFoundAction -= UnknownCommand.OnNotFound;
-        }
-
         if (HandlerList.Find(Session.Id) is { Count: > 0 } handlers)
         {
             caller?.WriteWarning(

@@ -78,10 +78,6 @@ public abstract class QueuePolicyCommand : ClusterCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public object? StartWithin { get; set; }
 
-    /// <summary>Receives the arguments that match no parameter, to reject them with a remedy.</summary>
-    [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
-    public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
-
     /// <summary>The values that the user specified, other than the running limit.</summary>
     private protected QueuePolicy Policy { get; private set; } = new();
 

@@ -304,19 +304,6 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [Parameter]
     public SwitchParameter Wait { get; set; }
 
-    /// <summary>Receives the arguments that match no parameter, to reject them with a remedy.</summary>
-    [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
-    public object?[]? ExtraArgument
-    {
-        get => null;
-        set => UnknownArguments.Reject(
-            this,
-            value,
-            FilePath is null && (Culture is not null || InProcess)
-                ? $"-{(InProcess ? nameof(InProcess) : nameof(Culture))} requires -FilePath instead of a script block."
-                : null);
-    }
-
     private bool IsQueue => Group.Length == 0;
 
     private bool IsDeclared => Problem is null && IsQueue && Queue is null;

@@ -148,10 +148,6 @@ public sealed class GetWiberJobCommand : ClusterCommand
     [NotBlank]
     public long Offset { get; set; }
 
-    /// <summary>Receives the arguments that match no parameter, to reject them with a remedy.</summary>
-    [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
-    public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
-
     internal override bool PoolsConnections => true;
 
     private WiberJobCause? PipedCause => Piped?.Current?.BaseObject as WiberJobCause;

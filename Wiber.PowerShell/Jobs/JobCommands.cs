@@ -286,10 +286,6 @@ public abstract class JobCommand : ClusterCommand
     [NoScriptBlock]
     public string? Key { get; set; }
 
-    /// <summary>Receives the arguments that match no parameter, to reject them with a remedy.</summary>
-    [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
-    public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
-
     internal override bool PoolsConnections => true;
 
     internal override ObjectKind? RelatedKind => ObjectKind.Message;

@@ -138,10 +138,6 @@ public sealed class StartWiberJobCommand : ClusterCommand
     [NoScriptBlock]
     public new string? Config { get => base.Config; set => base.Config = value; }
 
-    /// <summary>Receives the arguments that match no parameter, to reject them with a remedy.</summary>
-    [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
-    public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
-
     internal override bool PoolsConnections => true;
 
     internal override ObjectKind? RelatedKind => ObjectKind.Message;

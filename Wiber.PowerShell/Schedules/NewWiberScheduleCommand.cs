@@ -110,10 +110,6 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     [Parameter]
     public SwitchParameter Force { get; set; }
 
-    /// <summary>Receives the arguments that match no parameter, to reject them with a remedy.</summary>
-    [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
-    public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
-
     internal override bool IsJob => _isForQueue;
 
     internal override void Begin() => RejectTimeout();

@@ -160,10 +160,6 @@ public abstract class ScheduleCommand : ClusterCommand
     [ValidateNotNullOrEmpty]
     public string[] Name { get; set; } = [];
 
-    /// <summary>Receives the arguments that match no parameter, to reject them with a remedy.</summary>
-    [Parameter(ValueFromRemainingArguments = true, DontShow = true)]
-    public object?[]? ExtraArgument { get => null; set => UnknownArguments.Reject(this, value); }
-
     internal void ForEach(string operation, bool passThru, Func<ClusterConnection, string, object?> apply)
     {
         ClusterConnection connection = Connect();

@@ -88,7 +88,7 @@ function Get-TimeLimit {
 # Returns the parameters of a cmdlet, without the common and the hidden ones.
 function Get-OwnParameter {
     param([string] $Cmdlet)
-    $common = @([Management.Automation.Cmdlet]::CommonParameters) + 'WhatIf', 'Confirm', 'PipelineObject', 'ExtraArgument'
+    $common = @([Management.Automation.Cmdlet]::CommonParameters) + 'WhatIf', 'Confirm', 'PipelineObject'
     (Get-Command $Cmdlet).Parameters.Values.Where({ $_.Name -notin $common })
 }
 

@@ -209,16 +209,6 @@ Describe 'A queue' {
         }
     }
 
-    It 'has a remedy for the guess <Code>' -ForEach @(
-        @{ Code = "Set-WiberSchedule daily -Cron '0 3 * * *'"; Remedy = '*New-WiberSchedule -Cron CRON -Force' }
-        @{ Code = "'mail' | Clear-WiberQueue -WhatIf"; Remedy = '*Get-WiberJob QUEUE | Stop-WiberJob' }
-        @{ Code = 'Pause-WiberQueue mail'; Remedy = '*Suspend-WiberQueue*' }
-        @{ Code = 'Get-WiberShedule'; Remedy = '*Did you mean Get-WiberSchedule[?]' }
-    ) {
-        { Invoke-Expression $Code } | Should -Throw $Remedy -ExceptionType ([Management.Automation.CommandNotFoundException])
-        Get-Command ($Code -replace '.*?(\w+-Wiber\w+).*', '$1') -ErrorAction Ignore | Should -BeNullOrEmpty
-    }
-
     It 'has a cluster that reports its start outside the output, and at a prompt that it is stopped' {
         Get-WiberHandler | Unregister-WiberHandler
         Stop-WiberNode n1 -Force

@@ -33,8 +33,8 @@ public sealed class TerminalOutputTests(SingleNode node) : IClassFixture<SingleN
         // These either escape their text, or write only paths, validated topic names and fixed cmdlet names.
         Assert.Equal(
             [
-                "CommitGuard", "EphemeralClusters", "ModuleCleanup", "OutputRecord", "StartWiberClusterCommand", "UnknownArguments",
-                "UnknownCommand", "WiberCommand", "WorkerSession",
+                "CommitGuard", "EphemeralClusters", "ModuleCleanup", "OutputRecord", "StartWiberClusterCommand",
+                "WiberCommand", "WorkerSession",
             ],
             FindDirectWriters(typeof(WiberCommand)));
     }
