@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Wiber.Client.Toml;
 
 namespace Wiber.Client.Configuration;
 
@@ -238,7 +237,7 @@ public sealed class ClusterConfigException : Exception
     /// <param name="innerException">The exception that caused this one, or null.</param>
     public ClusterConfigException(string file, int? line, string? key, string detail, Exception? innerException = null)
         : base(
-            TomlText.OneLine($"{file}:{(line is null ? "" : $"{line}:")} {(key is null ? "" : key + ": ")}{detail}"),
+            ToOneLine($"{file}:{(line is null ? "" : $"{line}:")} {(key is null ? "" : key + ": ")}{detail}"),
             innerException)
     {
         File = file;
@@ -258,6 +257,8 @@ public sealed class ClusterConfigException : Exception
 
     /// <summary>Gets the description of the error, without its location.</summary>
     public string Detail { get; }
+
+    private static string ToOneLine(string text) => string.Concat(text.Select(c => char.IsControl(c) ? $"\\u{(int)c:X4}" : c.ToString()));
 }
 
 /// <summary>Finds the configuration file.</summary>

@@ -1,5 +1,4 @@
 using Wiber.Client.Text;
-using Wiber.Client.Toml;
 
 namespace Wiber.Client.Configuration;
 
@@ -26,7 +25,7 @@ internal static class ClusterConfigReader
         {
             string toml = ClusterConfigLocator.IsReplacedBy(path, variables)
                 ? ""
-                : InputText.ReadFile(path, TomlDocument.SizeBytesMax);
+                : InputText.ReadFile(path, ConfigSyntax.FileBytesMax);
             return Parse(toml, path, path, variables);
         }
         catch (TextEncodingException error)
@@ -47,24 +46,10 @@ internal static class ClusterConfigReader
     public static ClusterConfig Parse(
         string toml, string sourceName, string filePath, IReadOnlyList<SettingVariable>? variables = null)
     {
-        try
-        {
-            return Read(TomlDocument.Parse(toml, sourceName), sourceName, filePath, variables ?? []);
-        }
-        catch (TomlException error)
-        {
-            throw Refused(error);
-        }
-    }
-
-    private static ClusterConfigException Refused(TomlException error) =>
-        new(error.SourceName, error.Line, error.Key, error.Detail, error);
-
-    private static ClusterConfig Read(
-        TomlTable document, string sourceName, string filePath, IReadOnlyList<SettingVariable> variables)
-    {
+        variables ??= [];
         var root = new ConfigSection(
-            document,
+            ConfigSyntax.Parse(toml, sourceName),
+            line: 1,
             "",
             sourceName,
             ["cluster", "raft", "log", "clock", "topics", "limits", "compatibility", "tls", "security", "node"],

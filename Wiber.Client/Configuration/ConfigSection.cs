@@ -1,5 +1,5 @@
+using Tomlyn.Syntax;
 using Wiber.Client.Text;
-using Wiber.Client.Toml;
 
 namespace Wiber.Client.Configuration;
 
@@ -12,15 +12,17 @@ internal sealed class ConfigSection
 {
     private const string IdKey = "id";
 
-    private readonly TomlTable _table;
+    private readonly ILookup<string, ConfigKey> _keys;
+    private readonly int _line;
     private readonly string _path;
     private readonly string _sourceName;
     private readonly IReadOnlyList<SettingVariable> _variables;
 
     public ConfigSection(
-        TomlTable table, string path, string sourceName, string[] knownKeys, IReadOnlyList<SettingVariable> variables)
+        ILookup<string, ConfigKey> keys, int line, string path, string sourceName, string[] knownKeys, IReadOnlyList<SettingVariable> variables)
     {
-        _table = table;
+        _keys = keys;
+        _line = line;
         _path = path;
         _sourceName = sourceName;
         _variables = variables;
@@ -29,21 +31,28 @@ internal sealed class ConfigSection
             throw Error(unknown, $"unknown {(IsRoot ? "table" : "key")}; {Spelling.Suggest(unknown, knownKeys)}");
         }
 
-        foreach (TomlEntry entry in table.Entries)
+        foreach (IGrouping<string, ConfigKey> uses in keys)
         {
-            if (!knownKeys.Contains(entry.Key, StringComparer.Ordinal))
+            ConfigKey first = uses.First();
+            if (!knownKeys.Contains(first.Name, StringComparer.Ordinal))
             {
-                throw Error(entry.Key, $"unknown {KindOf(entry.Value)}; {Spelling.Suggest(entry.Key, knownKeys)}");
+                string kind = first.IsTable || first.Value is TableArraySyntax ? "table" : "key";
+                throw Error(first.Name, $"unknown {kind}; {Spelling.Suggest(first.Name, knownKeys)}");
+            }
+
+            if (uses.Skip(1).FirstOrDefault(each => !Continues(each, first)) is { } duplicate)
+            {
+                throw new ClusterConfigException(sourceName, duplicate.Line, FullKey(first.Name), $"is already set on line {first.Line}");
             }
         }
     }
 
     private bool IsRoot => _path.Length == 0;
 
-    public bool Has(string key) => _table.TryGet(key, out _) || FindVariable(key) is not null;
+    public bool Has(string key) => _keys.Contains(key) || FindVariable(key) is not null;
 
-    /// <summary>Line of a key, or of the section if it does not have the key.</summary>
-    public int LineOf(string key) => _table.TryGet(key, out TomlEntry? entry) ? entry.KeyPosition.Line : _table.Position.Line;
+    /// <summary>The line of a key, or of the section if it does not have the key. It is 0 if only variables define the section.</summary>
+    public int LineOf(string key) => _keys[key].FirstOrDefault()?.Line ?? _line;
 
     /// <summary>Where a key is set, for messages: a line or a variable.</summary>
     public string OriginOf(string key) =>
@@ -55,7 +64,7 @@ internal sealed class ConfigSection
 
     public string RequiredString(string key) => OptionalString(key) ?? throw Missing(key);
 
-    public string? OptionalString(string key) => FindVariable(key)?.Value ?? Find<TomlString>(key, "a string")?.Value;
+    public string? OptionalString(string key) => FindVariable(key)?.Value ?? Find<StringValueSyntax>(key, "a string")?.Value;
 
     public string RequiredPath(string key) => OptionalPath(key) ?? throw Missing(key);
 
@@ -67,7 +76,7 @@ internal sealed class ConfigSection
         _ => throw Error(key, "must be a non-empty path without NUL characters"),
     };
 
-    public bool? OptionalBoolean(string key) => Find<TomlBoolean>(key, "true or false")?.Value;
+    public bool? OptionalBoolean(string key) => Find<BooleanValueSyntax>(key, "true or false")?.Value;
 
     public int RequiredInteger(string key, int min, int max) => OptionalInteger(key, min, max) ?? throw Missing(key);
 
@@ -75,7 +84,7 @@ internal sealed class ConfigSection
         (int?)OptionalLong(key, min, max);
 
     public long? OptionalLong(string key, long min, long max) =>
-        Find<TomlInteger>(key, "an integer") is { } value ? InRange(key, value.Value, min, max) : null;
+        Find<IntegerValueSyntax>(key, "an integer") is { } value ? InRange(key, value, min, max) : null;
 
     /// <summary>An array of exactly so many integers, or null.</summary>
     public int[]? OptionalIntegers(string key, int count, int min, int max)
@@ -85,8 +94,8 @@ internal sealed class ConfigSection
             return null;
         }
 
-        return found is TomlArray array && array.Count == count && array.All(value => value is TomlInteger)
-            ? array.Select(value => (int)InRange(key, ((TomlInteger)value).Value, min, max)).ToArray()
+        return ReadArray<IntegerValueSyntax>(found) is { } values && values.Length == count
+            ? Array.ConvertAll(values, value => (int)InRange(key, value, min, max))
             : throw Error(key, $"must be an array of {count} integers");
     }
 
@@ -98,8 +107,8 @@ internal sealed class ConfigSection
             return null;
         }
 
-        return found is TomlArray array && array.Count <= countMax && array.All(value => value is TomlString)
-            ? array.Select(value => ((TomlString)value).Value).ToArray()
+        return ReadArray<StringValueSyntax>(found) is { } values && values.Length <= countMax
+            ? Array.ConvertAll(values, value => value.Value!)
             : throw Error(key, $"must be an array of at most {countMax} strings");
     }
 
@@ -109,70 +118,89 @@ internal sealed class ConfigSection
     public ConfigSection? OptionalTable(string key, string[] knownKeys)
     {
         SettingVariable[] variables = [.. _variables.Where(each => each.Table == key)];
-        TomlTable? found = Find<TomlTable>(key, $"a table; write [{key}]");
-        return found is null && variables.Length == 0
-            ? null
-            : new ConfigSection(found ?? CreateTable(), FullKey(key), _sourceName, knownKeys, variables);
+        if (FindValue(key) is { IsTable: false } other)
+        {
+            throw WrongType(other, $"a table; write [{key}]");
+        }
+
+        return Has(key) ? CreateSection([.. _keys[key]], FullKey(key), knownKeys, variables) : null;
     }
 
     /// <summary>The elements of an array of tables, followed by those whose id only variables name.</summary>
     public IReadOnlyList<ConfigSection> Tables(string key, string[] knownKeys)
     {
         string expected = $"an array of tables; write [[{key}]]";
-        IEnumerable<TomlValue> values = Find<TomlArray>(key, expected) ?? Enumerable.Empty<TomlValue>();
-        List<TomlTable> tables = [.. values.Select(value => value as TomlTable ?? throw Error(key, $"must be {expected}"))];
+        if (FindValue(key) is { Value: not (ArraySyntax or TableArraySyntax) } other)
+        {
+            throw WrongType(other, expected);
+        }
+
         SettingVariable[] variables = [.. _variables.Where(each => each.Table == key)];
+        var ids = new List<string>();
+        var sections = new List<ConfigSection>();
+        foreach (ConfigKey element in _keys[key].SelectMany(each => each.Elements))
+        {
+            if (element.Value is not (TableArraySyntax or InlineTableSyntax))
+            {
+                throw Error(key, $"must be {expected}");
+            }
+
+            Add([element], element.FindString(IdKey) ?? "", []);
+        }
+
         foreach (SettingVariable variable in variables)
         {
-            if (variable.Node is { } id && !tables.Any(table => variable.IsFor(IdOf(table))))
+            if (variable.Node is { } id && !ids.Exists(variable.IsFor))
             {
-                tables.Add(CreateTable());
-                tables[^1].Add(new TomlKey(IdKey, default), new TomlString(default, id));
+                Add([], id, [variable with { Key = IdKey, Value = id }]);
             }
         }
 
-        // The last variable wins, so those for one element follow those for all.
-        return tables.Select((table, i) => new ConfigSection(
-            table,
-            $"{FullKey(key)}[{i}]",
-            _sourceName,
-            knownKeys,
-            [.. variables.Where(each => each.Node is null), .. variables.Where(each => each.IsFor(IdOf(table)))])).ToArray();
+        return sections;
+
+        void Add(ConfigKey[] table, string id, SettingVariable[] implied)
+        {
+            // The last variable wins, so those for one element follow those for all.
+            SettingVariable[] own = [.. implied, .. variables.Where(each => each.Node is null), .. variables.Where(each => each.IsFor(id))];
+            sections.Add(CreateSection(table, $"{FullKey(key)}[{sections.Count}]", knownKeys, own));
+            ids.Add(id);
+        }
     }
 
-    /// <summary>Creates a table that is not in the file, and so has line 0.</summary>
-    private static TomlTable CreateTable() => new(default, TomlTableOrigin.Header);
+    /// <summary>A name may be repeated only as a <c>[[header]]</c>, or as the first part of dotted keys.</summary>
+    private static bool Continues(ConfigKey key, ConfigKey first) =>
+        (key.IsDotted && first.IsDotted) || (key.Value is TableArraySyntax && first.Value is TableArraySyntax);
 
-    private static string IdOf(TomlTable table) =>
-        table.TryGet(IdKey, out TomlEntry? entry) && entry.Value is TomlString id ? id.Value : "";
+    /// <summary>Returns null unless the value is an array whose elements all have this type.</summary>
+    private static T[]? ReadArray<T>(ConfigKey key) => key.Value is ArraySyntax && key.Elements.All(each => each.Value is T)
+        ? [.. key.Elements.Select(each => each.Value).Cast<T>()]
+        : null;
 
-    private static string KindOf(TomlValue value) =>
-        value is TomlTable or TomlArray { IsArrayOfTables: true } ? "table" : "key";
+    private ConfigSection CreateSection(ConfigKey[] table, string path, string[] knownKeys, SettingVariable[] variables)
+    {
+        ILookup<string, ConfigKey> keys = table.SelectMany(each => each.Children).ToLookup(each => each.Name);
+        return new ConfigSection(keys, table.FirstOrDefault()?.Line ?? 0, path, _sourceName, knownKeys, variables);
+    }
 
     private T? Find<T>(string key, string expected)
-        where T : TomlValue
-    {
-        if (FindValue(key) is not { } found)
-        {
-            return null;
-        }
+        where T : ValueSyntax =>
+        FindValue(key) is { } found ? found.Value as T ?? throw WrongType(found, expected) : null;
 
-        return found as T ?? throw Error(key, $"is {found.TypeName} but must be {expected}");
-    }
-
-    private TomlValue? FindValue(string key) =>
-        !IsRoot && FindVariable(key) is { } variable ? variable.ParseValue()
-        : _table.TryGet(key, out TomlEntry? entry) ? entry.Value
-        : null;
+    private ConfigKey? FindValue(string key) =>
+        !IsRoot && FindVariable(key) is { } variable ? new ConfigKey([key], variable.ParseValue()) : _keys[key].FirstOrDefault();
 
     private SettingVariable? FindVariable(string key) => _variables.LastOrDefault(each => KeyOf(each) == key);
 
     private string KeyOf(SettingVariable variable) => IsRoot ? variable.Table : variable.Key;
 
-    private long InRange(string key, long value, long min, long max) =>
-        value >= min && value <= max ? value : throw Error(key, $"{value} is out of range; it must be between {min} and {max}");
+    /// <summary>Quotes the token, because Tomlyn reads a hexadecimal number above <see cref="long.MaxValue"/> as a negative one.</summary>
+    private long InRange(string key, IntegerValueSyntax number, long min, long max) => number.Value >= min && number.Value <= max
+        ? number.Value
+        : throw Error(key, $"{number.Token!.Text} is out of range; it must be between {min} and {max}");
+
+    private ClusterConfigException WrongType(ConfigKey key, string expected) => Error(key.Name, $"is {key.TypeName} but must be {expected}");
 
     private ClusterConfigException Missing(string key) => Error(key, "this required key is missing");
 
-    private string FullKey(string key) => IsRoot ? TomlText.Key(key) : $"{_path}.{TomlText.Key(key)}";
+    private string FullKey(string key) => IsRoot ? key : $"{_path}.{key}";
 }

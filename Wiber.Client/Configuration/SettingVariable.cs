@@ -1,5 +1,5 @@
 using System.Collections;
-using Wiber.Client.Toml;
+using Tomlyn.Syntax;
 
 namespace Wiber.Client.Configuration;
 
@@ -44,17 +44,16 @@ internal sealed record SettingVariable(string Name, string Value, string Table, 
         string.Equals(Node?.Replace('-', '_'), id.Replace('-', '_'), StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Parses the value as TOML. A value that is not valid TOML is returned as a string.</summary>
-    public TomlValue ParseValue()
+    public SyntaxNode ParseValue()
     {
         try
         {
-            return TomlDocument.Parse($"value = {Value}", Name).Entries is [var only]
-                ? only.Value
-                : new TomlString(default, Value);
+            ConfigKey[] keys = [.. ConfigSyntax.Parse($"value = {Value}", Name).SelectMany(each => each)];
+            return keys is [var only] ? only.Syntax : new StringValueSyntax(Value);
         }
-        catch (TomlException)
+        catch (ClusterConfigException)
         {
-            return new TomlString(default, Value);
+            return new StringValueSyntax(Value);
         }
     }
 

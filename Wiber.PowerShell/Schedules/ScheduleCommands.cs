@@ -6,7 +6,6 @@ using Wiber.Client.Configuration;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Messages;
-using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Schedules;
 

@@ -201,7 +201,25 @@ Describe 'An isolated handler' {
             Unregister-WiberHandler $queue
         }
         { Register-WiberHandler $queue -FilePath job.ps1 -InProcess -Isolated -ErrorAction Stop } | Should -Throw '*contradict*'
-        { Register-WiberHandler $queue -InProcess { } -ErrorAction Stop } | Should -Throw '*-InProcess requires -FilePath*'
+        { Register-WiberHandler $queue -InProcess { } -ErrorAction Stop } | Should -Throw -ErrorId 'PositionalParameterNotFound,*'
+    }
+
+    It 'works beside another Tomlyn, which its <Place> loads <When> it reads cluster.toml' -Skip:(-not $env:WIBER_OTHER_TOMLYN) -ForEach @(
+        foreach ($place in 'session', 'script') { 'before', 'after' | ForEach-Object { @{ Place = $place; When = $_ } } }
+    ) {
+        $other = "Add-Type -Path '$env:WIBER_OTHER_TOMLYN'; [Tomlyn.Toml]::ToModel('a = 7')['a']"
+        $own = "(Get-WiberNode -Config '$($cluster.Config)').Id"
+        $code = $When -eq 'before' ? "$other; $own" : "$own; $other"
+        if ($Place -eq 'session') {
+            $output = Invoke-PowerShell "Import-Module '$(Get-ModulePath)'; $code"
+        }
+        else {
+            Set-Content job.ps1 $code
+            $null = Register-WiberHandler $queue -FilePath job.ps1
+            $output = Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60
+        }
+
+        $output | ForEach-Object { "$_" } | Sort-Object | Should -Be '7', 'n1'
     }
 
     It 'receives the whole message' {

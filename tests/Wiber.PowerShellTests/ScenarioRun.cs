@@ -108,6 +108,7 @@ internal static class ScenarioRun
 
         start.Environment["WIBER_MODULE"] = Place("Module");
         start.Environment["WIBER_VALUE_SERVICE"] = Place("ValueService");
+        start.Environment["WIBER_OTHER_TOMLYN"] = Place("OtherTomlyn");
         start.Environment["POWERSHELL_TELEMETRY_OPTOUT"] = "1";
         start.Environment["POWERSHELL_UPDATECHECK"] = "Off";
 

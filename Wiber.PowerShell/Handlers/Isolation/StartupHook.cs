@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.Loader;
+using Wiber.PowerShell;
 using Wiber.PowerShell.Handlers.Isolation;
 
 /// <summary>
@@ -31,9 +32,10 @@ internal static class StartupHook
         Environment.SetEnvironmentVariable(PipeVariable, null);
         Environment.SetEnvironmentVariable(HooksVariable, others.Length == 0 ? null : others);
         AssemblyLoadContext.Default.Resolving += (context, name) =>
-            Path.Combine(Path.GetDirectoryName(Location)!, $"{name.Name}.dll") is var path && File.Exists(path)
-                ? context.LoadFromAssemblyPath(path)
+            name.Name is "Wiber.Client" or "Wiber.Admin"
+                ? context.LoadFromAssemblyPath(Path.Combine(Path.GetDirectoryName(Location)!, $"{name.Name}.dll"))
                 : null;
+        TomlynContext.Register();
         IsolatedSession.Run(pipeName);
     }
 }

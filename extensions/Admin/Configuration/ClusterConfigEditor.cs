@@ -1,8 +1,8 @@
 using System.ComponentModel;
 using System.Text;
+using Tomlyn.Syntax;
 using Wiber.Client.Files;
 using Wiber.Client.Text;
-using Wiber.Client.Toml;
 
 namespace Wiber.Client.Configuration;
 
@@ -23,13 +23,10 @@ public static class ClusterConfigEditor
     public static ClusterConfigEdit AddNode(string path, NodeConfig node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        return Edit(path, lines =>
+        return Edit(path, text =>
         {
-            int last = NodeHeaders(lines, path)[^1];
-            int place = EndOfTable(lines, last);
-            string end = lines.NewLine;
-            lines.EndLine(place - 1);
-            lines.Insert(place, [end, .. ClusterConfigWriter.NodeLines(node).Select(line => line + end)]);
+            ConfigKey last = ConfigSyntax.Parse(text, path)[SettingVariable.NodeTable].Last();
+            return InsertLines(text, EndOfNode(text, path, last), ClusterConfigWriter.FormatNode(node));
         });
     }
 
@@ -43,14 +40,15 @@ public static class ClusterConfigEditor
     /// </exception>
     public static ClusterConfigEdit RemoveNode(string path, string id)
     {
-        return Edit(path, lines =>
+        return Edit(path, text =>
         {
-            int position = IndexOf(lines, path, id);
-            int first = NodeHeaders(lines, path)[position];
-            int end = EndOfTable(lines, first);
-            bool isBlankBefore = first > 0 && lines.IsBlank(first - 1);
-            bool isBlankAfter = end == lines.Count || lines.IsBlank(end);
-            lines.Remove(isBlankBefore && isBlankAfter ? first - 1 : first, end);
+            ConfigKey node = FindNode(text, path, id);
+            int start = StartOfLine(text, node.Syntax.Span.Offset);
+            int end = EndOfNode(text, path, node);
+            int previous = StartOfLine(text, Math.Max(0, start - 1));
+            bool isBlankBefore = string.IsNullOrWhiteSpace(text[previous..start]);
+            bool isBlankAfter = string.IsNullOrWhiteSpace(text[end..EndOfLine(text, end)]);
+            return text[..(isBlankBefore && isBlankAfter ? previous : start)] + text[end..];
         });
     }
 
@@ -61,59 +59,39 @@ public static class ClusterConfigEditor
     /// <exception cref="ClusterConfigException">
     /// The file cannot be read or written, is invalid, or already has this table. The file is unchanged.
     /// </exception>
-    public static ClusterConfigEdit AddTls(string path, string authority)
-    {
-        return Edit(path, lines =>
-        {
-            string end = lines.NewLine;
-            lines.EndLine(lines.Count - 1);
-            lines.Insert(lines.Count, [end, $"[tls]{end}", $"ca = {TomlText.String(authority)}{end}"]);
-        });
-    }
+    public static ClusterConfigEdit AddTls(string path, string authority) =>
+        Edit(path, text => InsertLines(text, text.Length, ClusterConfigWriter.FormatTable("[tls]", ("ca", authority))));
 
     /// <summary>Changes the host of a node.</summary>
-    internal static ClusterConfigEdit SetHost(string path, string id, string host) => Edit(path, lines =>
-    {
-        int position = IndexOf(lines, path, id);
-        _ = NodeHeaders(lines, path);
-        TomlDocument.Parse(lines.ToString(), path).TryGet("node", out TomlEntry? nodes);
-        SetString(lines, (TomlTable)((TomlArray)nodes!.Value)[position], "host", host);
-    });
+    internal static ClusterConfigEdit SetHost(string path, string id, string host) =>
+        Edit(path, text => ReplaceValue(text, FindNode(text, path, id).Find("host")!, host));
 
     /// <summary>Records the id of the cluster.</summary>
-    internal static void SetId(string path, string id) => Edit(path, lines => SetClusterKey(lines, path, "id", id));
+    internal static void SetId(string path, string id) => Edit(path, text => WithClusterKey(text, path, "id", id));
 
     /// <summary>Returns the text of a valid cluster.toml with another value for a key of <c>[cluster]</c>.</summary>
     internal static string WithClusterKey(string text, string path, string key, string value)
     {
-        var lines = new TextLines(text);
-        SetClusterKey(lines, path, key, value);
-        return lines.ToString();
+        ConfigKey[] cluster = [.. ConfigSyntax.Parse(text, path)["cluster"]];
+        if (cluster.Select(each => each.Find(key)).FirstOrDefault(each => each is not null) is { } existing)
+        {
+            return ReplaceValue(text, existing, value);
+        }
+
+        string setting = ClusterConfigWriter.FormatSetting(key, value);
+        SourceSpan span = cluster[0].Syntax.Span;
+        return cluster[0].Value switch
+        {
+            TableSyntax => InsertLines(text, EndOfLine(text, span.Offset), setting),
+            InlineTableSyntax => text.Insert(span.Offset + 1, $" {setting.TrimEnd()},"),
+            _ => InsertLines(text, EndOfLine(text, span.End.Offset), $"cluster.{setting}"),
+        };
     }
 
     /// <summary>Returns the text of a valid cluster.toml with another data directory.</summary>
     internal static string WithDataDirectory(string text, string path, string dataDirectory) => WithClusterKey(text, path, "data", dataDirectory);
 
-    private static void SetClusterKey(TextLines lines, string path, string key, string value)
-    {
-        TomlDocument.Parse(lines.ToString(), path).TryGet("cluster", out TomlEntry? cluster);
-        SetString(lines, (TomlTable)cluster!.Value, key, value);
-    }
-
-    /// <summary>Replaces the line of a key, or inserts one after the table's header. The caller validates the result.</summary>
-    private static void SetString(TextLines lines, TomlTable table, string key, string value)
-    {
-        int place = table.Position.Line;
-        if (table.TryGet(key, out TomlEntry? entry))
-        {
-            place = entry.KeyPosition.Line - 1;
-            lines.Remove(place, place + 1);
-        }
-
-        lines.Insert(place, [$"{key} = {TomlText.String(value)}{lines.NewLine}"]);
-    }
-
-    private static ClusterConfigEdit Edit(string path, Action<TextLines> change)
+    private static ClusterConfigEdit Edit(string path, Func<string, string> change)
     {
         // Also tells every fault that the file has already, with its line.
         ClusterConfig.Load(path);
@@ -121,9 +99,7 @@ public static class ClusterConfigEditor
         {
             byte[] before = File.ReadAllBytes(path);
             Encoding encoding = InputText.FindEncoding(before);
-            var lines = new TextLines(InputText.Decode(before));
-            change(lines);
-            string text = lines.ToString();
+            string text = change(InputText.Decode(before));
             ClusterConfigReader.Parse(text, path, path);
             var edit = new ClusterConfigEdit(path, before, [.. encoding.Preamble, .. encoding.GetBytes(text)]);
             edit.Apply();
@@ -135,53 +111,30 @@ public static class ClusterConfigEditor
         }
     }
 
-    private static int IndexOf(TextLines lines, string path, string id)
+    private static ConfigKey FindNode(string text, string path, string id) =>
+        ConfigSyntax.Parse(text, path)[SettingVariable.NodeTable].SelectMany(each => each.Elements).FirstOrDefault(each => each.FindString("id") == id)
+        ?? throw new ClusterConfigException(path, null, "node", $"the file contains no node \"{id}\"");
+
+    /// <summary>The offset after the line of a node's last value. Later comments describe what follows them.</summary>
+    private static int EndOfNode(string text, string path, ConfigKey node) => node.Value is TableArraySyntax
+        ? EndOfLine(text, node.Children.Last().Syntax.Span.End.Offset)
+        : throw new ClusterConfigException(
+            path, node.Line, "node", "the nodes are not written as [[node]] tables, so the file cannot be updated automatically; edit it by hand");
+
+    private static string ReplaceValue(string text, ConfigKey key, string value) =>
+        text.Remove(key.Syntax.Span.Offset, key.Syntax.Span.Length).Insert(key.Syntax.Span.Offset, new StringValueSyntax(value).ToString());
+
+    /// <summary>Inserts at the end of a line, with the file's line endings. The last line of a file may lack its own.</summary>
+    private static string InsertLines(string text, int offset, string lines)
     {
-        IReadOnlyList<NodeConfig> nodes = ClusterConfigReader.Parse(lines.ToString(), path, path).Nodes;
-        int position = nodes.TakeWhile(node => node.Id != id).Count();
-        return position < nodes.Count
-            ? position
-            : throw new ClusterConfigException(path, null, "node", $"the file contains no node \"{id}\"");
+        string newLine = text.Contains("\r\n", StringComparison.Ordinal) ? "\r\n" : "\n";
+        string missing = text[offset - 1] == '\n' ? "" : newLine;
+        return text.Insert(offset, missing + lines.Replace("\n", newLine, StringComparison.Ordinal));
     }
 
-    /// <summary>The line numbers, from 0, of the <c>[[node]]</c> headers.</summary>
-    private static int[] NodeHeaders(TextLines lines, string path)
-    {
-        TomlTable document = TomlDocument.Parse(lines.ToString(), path);
-        return document.TryGet("node", out TomlEntry? entry) && entry.Value is TomlArray { IsArrayOfTables: true } nodes
-            ? [.. nodes.Select(node => node.Position.Line - 1)]
-            : throw new ClusterConfigException(
-                path, entry?.KeyPosition.Line, "node",
-                    "the nodes are not written as [[node]] tables, so the file cannot be updated automatically; edit it by hand");
-    }
+    private static int StartOfLine(string text, int offset) => text.AsSpan(0, offset).LastIndexOf('\n') + 1;
 
-    /// <summary>
-    /// The line behind a table's last value. Blank lines and comments behind it are not taken as the table's: a comment stands in
-    /// front of what it is about.
-    /// </summary>
-    private static int EndOfTable(TextLines lines, int header)
-    {
-        TomlTable document = TomlDocument.Parse(lines.ToString(), "");
-        int end = TablesOf(document)
-            .Select(table => table.Position.Line - 1)
-            .Where(line => line > header)
-            .DefaultIfEmpty(lines.Count)
-            .Min();
-        while (lines.IsBlank(end - 1) || lines.IsComment(end - 1))
-        {
-            end--;
-        }
-
-        return end;
-    }
-
-    /// <summary>All tables that have headers; cluster.toml knows none within another.</summary>
-    private static IEnumerable<TomlTable> TablesOf(TomlTable document) => document.Entries.SelectMany(entry => entry.Value switch
-    {
-        TomlTable table => [table],
-        TomlArray array => array.OfType<TomlTable>(),
-        _ => [],
-    });
+    private static int EndOfLine(string text, int offset) => text.IndexOf('\n', offset) is >= 0 and var end ? end + 1 : text.Length;
 }
 
 /// <summary>Represents an applied edit of a cluster.toml that can be undone.</summary>
@@ -231,60 +184,12 @@ public static class ClusterConfigLines
     {
         try
         {
-            TomlTable document = TomlDocument.Parse(InputText.ReadFile(path, TomlDocument.SizeBytesMax), path);
-            return document.TryGet("node", out TomlEntry? nodes)
-                && nodes.Value is TomlArray array
-                && node < array.Count
-                && array[node] is TomlTable table
-                && table.TryGet(key, out TomlEntry? entry)
-                    ? entry.KeyPosition.Line
-                    : null;
+            ILookup<string, ConfigKey> document = ConfigSyntax.Parse(InputText.ReadFile(path, ConfigSyntax.FileBytesMax), path);
+            return document[SettingVariable.NodeTable].SelectMany(each => each.Elements).ElementAtOrDefault(node)?.Find(key)?.Line;
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or TomlException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ClusterConfigException)
         {
             return null;
         }
     }
-}
-
-/// <summary>A text as its lines, each with its own line end, so that nothing but the lines touched ever changes.</summary>
-internal sealed class TextLines
-{
-    private readonly List<string> _lines = [];
-
-    public TextLines(string text)
-    {
-        int start = 0;
-        while (start < text.Length)
-        {
-            int end = text.IndexOf('\n', start) + 1;
-            end = end == 0 ? text.Length : end;
-            _lines.Add(text[start..end]);
-            start = end;
-        }
-    }
-
-    public int Count => _lines.Count;
-
-    /// <summary>The line end that the text uses, by its first line.</summary>
-    public string NewLine => _lines.Count > 0 && _lines[0].EndsWith("\r\n", StringComparison.Ordinal) ? "\r\n" : "\n";
-
-    public bool IsBlank(int line) => string.IsNullOrWhiteSpace(_lines[line]);
-
-    public bool IsComment(int line) => _lines[line].AsSpan().TrimStart().StartsWith("#");
-
-    /// <summary>Gives a line its line end, which the last one of a text may lack.</summary>
-    public void EndLine(int line)
-    {
-        if (!_lines[line].EndsWith('\n'))
-        {
-            _lines[line] += NewLine;
-        }
-    }
-
-    public void Insert(int place, IEnumerable<string> lines) => _lines.InsertRange(place, lines);
-
-    public void Remove(int first, int end) => _lines.RemoveRange(first, end - first);
-
-    public override string ToString() => string.Concat(_lines);
 }

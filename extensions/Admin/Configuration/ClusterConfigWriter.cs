@@ -1,6 +1,6 @@
 using System.Text;
+using Tomlyn.Syntax;
 using Wiber.Client.Files;
-using Wiber.Client.Toml;
 
 namespace Wiber.Client.Configuration;
 
@@ -14,80 +14,7 @@ public static class ClusterConfigWriter
     public static string ToToml(this ClusterConfig config)
     {
         ArgumentNullException.ThrowIfNull(config);
-        var toml = new StringBuilder();
-        toml.Append("[cluster]\n");
-        toml.Append($"name = {TomlText.String(config.Name)}\n");
-        toml.Append(config.Id is null ? "" : $"id = {TomlText.String(config.Id)}\n");
-        toml.Append($"data = {TomlText.String(PathIn(config, config.DataDirectory))}\n\n");
-        toml.Append("[raft]\n");
-        toml.Append($"election_timeout_ms = [{config.Raft.ElectionTimeoutMsMin}, {config.Raft.ElectionTimeoutMsMax}]\n");
-        toml.Append($"heartbeat_ms = {config.Raft.HeartbeatMs}\n");
-        if (config.Log != new LogOptions())
-        {
-            toml.Append("\n[log]\n");
-            toml.Append($"segment_bytes = {config.Log.SegmentBytes}\n");
-            toml.Append($"retention_bytes = {config.Log.RetentionBytes}\n");
-            toml.Append($"retention_ms = {config.Log.RetentionMs}\n");
-            if (config.Log.ReserveBytes is { } reserveBytes)
-            {
-                toml.Append($"reserve_bytes = {reserveBytes}\n");
-            }
-
-            toml.Append($"format = {TomlText.String(config.Log.Format == LogFormat.Json ? "json" : "text")}\n");
-        }
-
-        if (config.Clock != new ClockOptions())
-        {
-            toml.Append("\n[clock]\n");
-            toml.Append($"sync_interval_ms = {config.Clock.SyncIntervalMs}\n");
-            toml.Append($"drift_ppm_max = {config.Clock.DriftPpmMax}\n");
-            toml.Append($"wall_error_ms = {config.Clock.WallErrorMs}\n");
-            toml.Append($"max_skew_ms = {config.Clock.SkewMsMax}\n");
-            IEnumerable<string> servers = config.Clock.NtpServers.Select(server => TomlText.String(server.ToString()));
-            toml.Append($"ntp_servers = [{string.Join(", ", servers)}]\n");
-        }
-
-        if (config.Topics != new TopicOptions())
-        {
-            toml.Append("\n[topics]\n");
-            toml.Append($"auto_create = {Boolean(config.Topics.AutoCreate)}\n");
-            toml.Append($"partitions = {config.Topics.Partitions}\n");
-        }
-
-        if (config.Limits != new LimitOptions())
-        {
-            toml.Append("\n[limits]\n");
-            toml.Append($"connections_max = {config.Limits.ConnectionsMax}\n");
-            toml.Append($"streams_max = {config.Limits.StreamsMax}\n");
-            toml.Append($"request_bytes_max = {config.Limits.RequestBytesMax}\n");
-            toml.Append($"answer_bytes_max = {config.Limits.AnswerBytesMax}\n");
-            toml.Append($"stream_bytes_max = {config.Limits.StreamBytesMax}\n");
-            toml.Append($"topics_max = {config.Limits.TopicsMax}\n");
-            toml.Append($"partitions_max = {config.Limits.PartitionsMax}\n");
-            var defaults = new LimitOptions();
-            AppendNew("groups_max", config.Limits.GroupsMax, defaults.GroupsMax);
-            AppendNew("kafka_session_timeout_ms_min", config.Limits.KafkaSessionTimeoutMsMin, defaults.KafkaSessionTimeoutMsMin);
-            AppendNew("kafka_session_timeout_ms_max", config.Limits.KafkaSessionTimeoutMsMax, defaults.KafkaSessionTimeoutMsMax);
-            AppendNew("kafka_transaction_timeout_ms_max", config.Limits.KafkaTransactionTimeoutMsMax, defaults.KafkaTransactionTimeoutMsMax);
-
-            // Older nodes reject these keys, or their defaults.
-            void AppendNew(string key, int value, int otherwise) => toml.Append(value == otherwise ? "" : $"{key} = {value}\n");
-        }
-
-        if (config.Compatibility != new CompatibilityOptions())
-        {
-            toml.Append("\n[compatibility]\n");
-            toml.Append($"seeds_api = {Boolean(config.Compatibility.SeedsApi)}\n");
-        }
-
-        IEnumerable<string> lines = TlsLines(config).Concat(SecurityLines(config))
-            .Concat(config.Nodes.SelectMany(node => NodeLines(WithPathsIn(config, node)).Prepend("")));
-        foreach (string line in lines)
-        {
-            toml.Append(line).Append('\n');
-        }
-
-        string text = toml.ToString();
+        string text = string.Concat(FormatTables(config)).TrimStart();
         ClusterConfigReader.Parse(text, Path.GetFileName(config.FilePath), config.FilePath);
         return text;
     }
@@ -113,115 +40,123 @@ public static class ClusterConfigWriter
         }
     }
 
-    /// <summary>A node's table, without line ends.</summary>
-    internal static IEnumerable<string> NodeLines(NodeConfig node)
+    internal static string FormatNode(NodeConfig node) => FormatTable(
+        "[[node]]",
+        ("id", node.Id),
+        ("host", node.Host),
+        ("listen", node.Listen),
+        ("port", node.Port),
+        ("peer_port", node.PeerPort == node.Port + NodeConfig.PeerPortOffset ? null : node.PeerPort),
+        ("line_port", node.LinePort),
+        ("chat_port", node.ChatPort),
+        ("kafka_port", node.KafkaPort),
+        ("kafka_advertised", node.KafkaAdvertised),
+        ("kafka_node_id", node.KafkaNodeId == KafkaRule.NumberIn(node.Id) ? null : node.KafkaNodeId),
+        ("certificate", node.Certificate),
+        ("key", node.Key));
+
+    /// <summary>Returns a blank line, the header, and the settings that are not null.</summary>
+    internal static string FormatTable(string header, params (string Key, object? Value)[] settings) =>
+        $"\n{header}\n" + string.Concat(settings.Where(each => each.Value is not null).Select(each => FormatSetting(each.Key, each.Value!)));
+
+    /// <summary>Returns the line of a setting, with its line feed.</summary>
+    internal static string FormatSetting(string key, object value) => new KeyValueSyntax(key, value switch
     {
-        yield return "[[node]]";
-        yield return $"id = {TomlText.String(node.Id)}";
-        yield return $"host = {TomlText.String(node.Host)}";
-        if (node.Listen is not null)
+        string text => new StringValueSyntax(text),
+        bool flag => new BooleanValueSyntax(flag),
+        int number => new IntegerValueSyntax(number),
+        long number => new IntegerValueSyntax(number),
+        int[] numbers => new ArraySyntax(numbers),
+        _ => new ArraySyntax((string[])value),
+    }).ToString();
+
+    /// <summary>Omits the optional tables that have only default values.</summary>
+    private static IEnumerable<string> FormatTables(ClusterConfig config)
+    {
+        yield return FormatTable("[cluster]", ("name", config.Name), ("id", config.Id), ("data", PathIn(config, config.DataDirectory)));
+        yield return FormatTable(
+            "[raft]",
+            ("election_timeout_ms", new[] { config.Raft.ElectionTimeoutMsMin, config.Raft.ElectionTimeoutMsMax }),
+            ("heartbeat_ms", config.Raft.HeartbeatMs));
+        if (config.Log != new LogOptions())
         {
-            yield return $"listen = {TomlText.String(node.Listen)}";
+            yield return FormatTable(
+                "[log]",
+                ("segment_bytes", config.Log.SegmentBytes),
+                ("retention_bytes", config.Log.RetentionBytes),
+                ("retention_ms", config.Log.RetentionMs),
+                ("reserve_bytes", config.Log.ReserveBytes),
+                ("format", config.Log.Format == LogFormat.Json ? "json" : "text"));
         }
 
-        yield return $"port = {node.Port}";
-        if (node.PeerPort != node.Port + NodeConfig.PeerPortOffset)
+        if (config.Clock != new ClockOptions())
         {
-            yield return $"peer_port = {node.PeerPort}";
+            yield return FormatTable(
+                "[clock]",
+                ("sync_interval_ms", config.Clock.SyncIntervalMs),
+                ("drift_ppm_max", config.Clock.DriftPpmMax),
+                ("wall_error_ms", config.Clock.WallErrorMs),
+                ("max_skew_ms", config.Clock.SkewMsMax),
+                ("ntp_servers", config.Clock.NtpServers.Select(server => server.ToString()).ToArray()));
         }
 
-        if (node.LinePort is not null)
+        if (config.Topics != new TopicOptions())
         {
-            yield return $"line_port = {node.LinePort}";
+            yield return FormatTable("[topics]", ("auto_create", config.Topics.AutoCreate), ("partitions", config.Topics.Partitions));
         }
 
-        if (node.ChatPort is not null)
+        if (config.Limits != new LimitOptions())
         {
-            yield return $"chat_port = {node.ChatPort}";
+            yield return FormatTable(
+                "[limits]",
+                ("connections_max", config.Limits.ConnectionsMax),
+                ("streams_max", config.Limits.StreamsMax),
+                ("request_bytes_max", config.Limits.RequestBytesMax),
+                ("answer_bytes_max", config.Limits.AnswerBytesMax),
+                ("stream_bytes_max", config.Limits.StreamBytesMax),
+                ("topics_max", config.Limits.TopicsMax),
+                ("partitions_max", config.Limits.PartitionsMax),
+                ("groups_max", config.Limits.GroupsMax),
+                ("kafka_session_timeout_ms_min", config.Limits.KafkaSessionTimeoutMsMin),
+                ("kafka_session_timeout_ms_max", config.Limits.KafkaSessionTimeoutMsMax),
+                ("kafka_transaction_timeout_ms_max", config.Limits.KafkaTransactionTimeoutMsMax));
         }
 
-        if (node.KafkaPort is not null)
+        if (config.Compatibility != new CompatibilityOptions())
         {
-            yield return $"kafka_port = {node.KafkaPort}";
+            yield return FormatTable("[compatibility]", ("seeds_api", config.Compatibility.SeedsApi));
         }
 
-        if (node.KafkaAdvertised is not null)
+        if (config.Tls is { } tls)
         {
-            yield return $"kafka_advertised = {TomlText.String(node.KafkaAdvertised)}";
+            yield return FormatTable("[tls]", ("ca", PathIn(config, tls.Authority)), ("directory", PathIn(config, tls.Directory)));
         }
 
-        if (node.KafkaNodeId != KafkaRule.NumberIn(node.Id))
+        if (config.Security != new SecurityOptions())
         {
-            yield return $"kafka_node_id = {node.KafkaNodeId}";
+            yield return FormatTable(
+                "[security]",
+                ("allow_plaintext", config.Security.AllowPlaintext),
+                ("allow_local_accounts", config.Security.AllowLocalAccounts ? true : null),
+                ("tokens", PathIn(config, config.Security.Tokens)),
+                ("peer_secret", PathIn(config, config.Security.PeerSecret)),
+                ("allowed_hosts", config.Security.AllowedHosts.Count > 0 ? config.Security.AllowedHosts.ToArray() : null));
         }
 
-        if (node is { Certificate: { } certificate, Key: { } key })
+        foreach (NodeConfig node in config.Nodes)
         {
-            yield return $"certificate = {TomlText.String(certificate)}";
-            yield return $"key = {TomlText.String(key)}";
+            yield return FormatNode(node with { Certificate = PathIn(config, node.Certificate), Key = PathIn(config, node.Key) });
         }
     }
-
-    /// <summary>The table of the certificates, without line ends; nothing if there are none.</summary>
-    internal static IEnumerable<string> TlsLines(ClusterConfig config)
-    {
-        if (config.Tls is not { } tls)
-        {
-            yield break;
-        }
-
-        yield return "";
-        yield return "[tls]";
-        yield return $"ca = {TomlText.String(PathIn(config, tls.Authority))}";
-        if (tls.Directory is not null)
-        {
-            yield return $"directory = {TomlText.String(PathIn(config, tls.Directory))}";
-        }
-    }
-
-    private static IEnumerable<string> SecurityLines(ClusterConfig config)
-    {
-        SecurityOptions security = config.Security;
-        if (security == new SecurityOptions())
-        {
-            yield break;
-        }
-
-        yield return "";
-        yield return "[security]";
-        yield return $"allow_plaintext = {Boolean(security.AllowPlaintext)}";
-        if (security.AllowLocalAccounts)
-        {
-            yield return "allow_local_accounts = true";
-        }
-
-        if (security.Tokens is not null)
-        {
-            yield return $"tokens = {TomlText.String(PathIn(config, security.Tokens))}";
-        }
-
-        if (security.PeerSecret is not null)
-        {
-            yield return $"peer_secret = {TomlText.String(PathIn(config, security.PeerSecret))}";
-        }
-
-        if (security.AllowedHosts.Count > 0)
-        {
-            yield return $"allowed_hosts = [{string.Join(", ", security.AllowedHosts.Select(TomlText.String))}]";
-        }
-    }
-
-    private static NodeConfig WithPathsIn(ClusterConfig config, NodeConfig node) => node with
-    {
-        Certificate = node.Certificate is null ? null : PathIn(config, node.Certificate),
-        Key = node.Key is null ? null : PathIn(config, node.Key),
-    };
-
-    private static string Boolean(bool value) => value ? "true" : "false";
 
     /// <summary>A path as the file has it: relative if it is below the file's directory.</summary>
-    private static string PathIn(ClusterConfig config, string path)
+    private static string? PathIn(ClusterConfig config, string? path)
     {
+        if (path is null)
+        {
+            return null;
+        }
+
         string relative = Path.GetRelativePath(Path.GetDirectoryName(config.FilePath)!, path);
         bool isBelow = relative != ".." && !relative.StartsWith(".." + Path.DirectorySeparatorChar, StringComparison.Ordinal)
             && !Path.IsPathRooted(relative);

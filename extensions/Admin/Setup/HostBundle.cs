@@ -4,7 +4,6 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Files;
 using Wiber.Client.Security;
 using Wiber.Client.Text;
-using Wiber.Client.Toml;
 
 namespace Wiber.Client.Setup;
 
@@ -48,7 +47,7 @@ internal sealed record HostBundle
         {
             Format = FormatCurrent,
             Node = node.Id,
-            Config = InputText.ReadFile(config.FilePath, TomlDocument.SizeBytesMax),
+            Config = InputText.ReadFile(config.FilePath, ConfigSyntax.FileBytesMax),
 
             // Exported, not copied: a PEM file may also hold the CA key.
             Authority = TrustedAuthority.Load(config.Tls!.Authority).ExportPem(),

@@ -135,6 +135,21 @@ public sealed class ClusterConfigEditorTests : IDisposable
             + "it by hand", error.Message);
     }
 
+    [Theory]
+    [InlineData("[cluster] # 😀\nname = 'c'\n", "[cluster] # 😀\nid = \"any\"\nname = 'c'\n")]
+    [InlineData("# 😀\n[cluster]\n  id='0123456789abcdef' # ours\nname = 'c'\n", "# 😀\n[cluster]\n  id=\"any\" # ours\nname = 'c'\n")]
+    [InlineData("cluster.name = 'c'\n", "cluster.name = 'c'\ncluster.id = \"any\"\n")]
+    [InlineData("cluster = { name = 'c' }\n", "cluster = { id = \"any\", name = 'c' }\n")]
+    public void A_value_is_set_in_every_form_of_table_and_keeps_its_comment(string before, string after)
+    {
+        Write(before + Second);
+
+        ClusterConfigEditor.SetId(FilePath, "any");
+        ClusterConfigEditor.SetHost(FilePath, "n2", "b.test");
+
+        Assert.Equal(after + Second.Replace("'127.0.0.1'", "\"b.test\"", StringComparison.Ordinal), Read());
+    }
+
     [UnixFact("Windows has no Unix file modes")]
     [UnsupportedOSPlatform("windows")]
     public void A_link_to_the_file_stays_a_link_and_the_file_keeps_its_rights()

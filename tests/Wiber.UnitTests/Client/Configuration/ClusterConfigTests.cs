@@ -118,14 +118,48 @@ public sealed class ClusterConfigTests : IDisposable
         Assert.Equal("wiber", ClusterConfig.Load(path).Name);
     }
 
-    [Fact]
-    public void What_reads_the_file_clashes_with_no_Tomlyn_of_a_program_or_a_session()
+    [Theory]
+    [InlineData("port = 9101", "port = 9101x", 12, "node.port")]
+    [InlineData("port = 9101", "port: 9101", 12, "node.port")]
+    [InlineData("port = 9101", "port =", 12, "node.port")]
+    [InlineData("port = 9101", "port = 09101", 12, "node.port")]
+    [InlineData("\"127.0.0.1\"", "127.0.0.1", 11, "node.host")]
+    [InlineData("\"wiber\"", "\"wiber", 2, "cluster.name")]
+    [InlineData("\"wiber\"", "“wiber”", 2, "cluster.name")]
+    [InlineData("\"wiber\"", "\'\'\'wiber", 2, "cluster.name")]
+    [InlineData("\".wiber\"", "\"C:\\data\"", 3, "cluster.data")]
+    [InlineData("ms_max = 300\n", "ms_max = \"\\", 43, "limits.kafka_transaction_timeout_ms_max")]
+    [InlineData("ms_max = 300\n", "ms_max = [1,\n", 43, "limits.kafka_transaction_timeout_ms_max")]
+    [InlineData("[raft]", "[raft", 5, null)]
+    [InlineData("[raft]", "; comment", 5, null)]
+    public void A_syntax_error_names_the_line_and_the_setting(string good, string bad, int line, string? key)
     {
-        IEnumerable<string?> names = typeof(ClusterConfig).Assembly.GetReferencedAssemblies().Select(each => each.Name);
+        string path = Write(Good.Replace(good, bad, StringComparison.Ordinal));
 
-        Assert.Contains("Wiber.Tomlyn", names);
-        Assert.DoesNotContain("Tomlyn", names);
+        ClusterConfigException error = Assert.Throws<ClusterConfigException>(() => ClusterConfig.Load(path));
+
+        Assert.Equal((path, line, key), (error.File, error.Line, error.Key));
+        Assert.StartsWith("invalid TOML: ", error.Detail, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("a = ", "[", "", "invalid TOML: nested too deeply")]
+    [InlineData("a = ", "{a = ", "", "invalid TOML: nested too deeply")]
+    [InlineData("cluster", ".a", " = 1", "unknown table")]
+    [InlineData("[a", ".a", "]", "unknown table")]
+    public void Deep_nesting_is_rejected_with_its_line(string start, string level, string end, string detail)
+    {
+        string path = Write($"\n{start}{string.Concat(Enumerable.Repeat(level, 100_000))}{end}");
+
+        ClusterConfigException error = Assert.Throws<ClusterConfigException>(() => ClusterConfig.Load(path));
+
+        Assert.Equal(2, error.Line);
+        Assert.StartsWith(detail, error.Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_file_of_more_than_one_MiB_is_rejected() => Assert.Contains(
+        "1048576 bytes", Assert.Throws<ClusterConfigException>(() => ClusterConfig.Load(Write(Good + new string('#', 1 << 20)))).Message);
 
     [Fact]
     public void What_may_be_left_out_has_defaults()
@@ -225,13 +259,17 @@ public sealed class ClusterConfigTests : IDisposable
     [InlineData("groups_max", "group_max", "40: limits.group_max: unknown key; did you mean groups_max?")]
     [InlineData("data = \".wiber\"", "data = \"\"", "3: cluster.data: must be a non-empty path without NUL characters")]
     [InlineData("[cluster]", "[[cluster]]", "1: cluster: is an array of tables but must be a table; write [cluster]")]
-    [InlineData("port = 9101", "port = 9101x", "12: node.port: 9101x is not a valid value; strings need quotes")]
-    [InlineData("port = 9101", "port = 9101\nport = 9103", "13: node.port: port is already set on line 12")]
-    [InlineData("[raft]", "[cluster.name]", "5: name is already set on line 2")]
-    [InlineData("name = \"wiber\"", "name = \"wiber", "2: cluster.name: this string is not closed on its line; \" is missing")]
-    [InlineData("\".wiber\"",
-        "\"C:\\data\"", "3: cluster.data: invalid escape sequence; write \\\\ for a backslash, or use a literal string ('...')")]
-    [InlineData("port = 9101", "port: 9101", "12: node.port: expected = after the key, found ':'")]
+    [InlineData("port = 9101", "port = 9101\nport = 9103", "13: node[0].port: is already set on line 12")]
+    [InlineData("port = 9101", "port = 9101\nport.a = 1", "13: node[0].port: is already set on line 12")]
+    [InlineData("port = 9101", "port.a = 9101", "12: node[0].port: is a table but must be an integer")]
+    [InlineData("port = 9101", "port = 2027-01-01", "12: node[0].port: is a date or time but must be an integer")]
+    [InlineData("port = 9101", "port = 0xffffffffffffffff",
+        "12: node[0].port: 0xffffffffffffffff is out of range; it must be between 1 and 65535")]
+    [InlineData("[topics]", "[log]", "25: log: is already set on line 20")]
+    [InlineData("[topics]", "[node]", "25: node: is already set on line 9")]
+    [InlineData("[cluster]", "log.format = 'json'\n[cluster]", "21: log: is already set on line 1")]
+    [InlineData("[raft]", "[cluster.name]",
+        "5: cluster.name: unknown table; expected one of: cluster, raft, log, clock, topics, limits, compatibility, tls, security, node")]
     public void A_bad_file_is_refused_in_one_line(string good, string bad, string message)
     {
         Assert.Contains(good, Good, StringComparison.Ordinal);
@@ -300,6 +338,7 @@ public sealed class ClusterConfigTests : IDisposable
     [Theory]
     [InlineData(".wiber")]
     [InlineData("sub/da ta")]
+    [InlineData("é😀 \u007f")]
     [InlineData("../elsewhere")]
     [InlineData(".")]
     public void A_written_cluster_reads_back(string data)
