@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 using Tomlyn.Syntax;
 using Wiber.Client.Files;
@@ -10,8 +9,7 @@ namespace Wiber.Client.Configuration;
 /// Adds and removes nodes in the text of a cluster.toml. Comments, blank lines, line endings and all other content are
 /// preserved byte for byte.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ClusterConfigEditor
+internal static class ClusterConfigEditor
 {
     /// <summary>Appends a <c>[[node]]</c> table after the last one.</summary>
     /// <param name="path">The path of the file.</param>
@@ -138,8 +136,7 @@ public static class ClusterConfigEditor
 }
 
 /// <summary>Represents an applied edit of a cluster.toml that can be undone.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ClusterConfigEdit
+internal sealed class ClusterConfigEdit
 {
     private readonly string _path;
     private readonly byte[] _before;
@@ -171,8 +168,7 @@ public sealed class ClusterConfigEdit
 }
 
 /// <summary>Locates settings in a cluster.toml, to report errors that appear only when a setting is used.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ClusterConfigLines
+internal static class ClusterConfigLines
 {
     /// <summary>
     /// Returns the one-based line number of a node's key, or null if the file cannot be read or does not set the key.
