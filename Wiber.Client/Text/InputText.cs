@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Unicode;
 using Wiber.Client.Files;
 
 namespace Wiber.Client.Text;
@@ -20,62 +21,76 @@ internal sealed class TextEncodingException(int line, string detail, Exception? 
     public string Detail { get; } = detail;
 }
 
-/// <summary>
-/// Decodes user-written text: UTF-8 with or without a byte order mark (BOM), and UTF-16, which Windows PowerShell writes.
-/// Legacy code pages are rejected, because they cannot be identified.
-/// </summary>
+/// <summary>Decodes user-written text: UTF-8, or the encoding that a byte order mark (BOM) specifies.</summary>
 internal static class InputText
 {
-    private const int MarkBytesMax = 4;
-
-    /// <summary>Each with its mark. That of UTF-32 begins like that of UTF-16, and so stands before it.</summary>
-    private static readonly Encoding[] Marked =
-    [
-        new UTF32Encoding(bigEndian: false, byteOrderMark: true, throwOnInvalidCharacters: true),
-        new UTF8Encoding(encoderShouldEmitUTF8Identifier: true, throwOnInvalidBytes: true),
-        new UnicodeEncoding(bigEndian: false, byteOrderMark: true, throwOnInvalidBytes: true),
-        new UnicodeEncoding(bigEndian: true, byteOrderMark: true, throwOnInvalidBytes: true),
-    ];
-
-    private static readonly Encoding Plain = new UTF8Encoding(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
-    private static readonly Encoding PlainUtf16 = new UnicodeEncoding(bigEndian: false, byteOrderMark: false, throwOnInvalidBytes: true);
+    public const string NotUtf8 = "not valid UTF-8; if it uses a legacy code page such as Windows-1252, convert it to UTF-8";
 
     /// <summary>
-    /// Detects the encoding of text. Its <see cref="Encoding.Preamble"/> is the BOM that the text has, if any. UTF-16 without a
-    /// BOM is recognized by a zero second byte.
+    /// These noncharacters replace invalid bytes. An exception would not identify their line, and would discard the lines before it.
     /// </summary>
-    /// <param name="start">The text, or at least its first four bytes.</param>
-    public static Encoding FindEncoding(ReadOnlySpan<byte> start)
+    private const string Invalid = "\uFDD0\uFFFE\uFDEF";
+
+    private static readonly byte[] InvalidBytes = Encoding.UTF8.GetBytes(Invalid);
+
+    private static readonly Encoding Marking =
+        Encoding.GetEncoding("utf-8", EncoderFallback.ExceptionFallback, new DecoderReplacementFallback(Invalid));
+
+    /// <summary>Opens a reader that leaves the stream open.</summary>
+    public static StreamReader Open(Stream input, int bufferBytes = -1) =>
+        new(input, Marking, detectEncodingFromByteOrderMarks: true, bufferBytes, leaveOpen: true);
+
+    /// <summary>Converts text from a reader of <see cref="Open"/> to UTF-8, which <see cref="FindFault"/> must then check.</summary>
+    public static byte[] ToUtf8(StreamReader reader, ReadOnlySpan<char> text)
     {
-        foreach (Encoding encoding in Marked)
+        if (!ReferenceEquals(reader.CurrentEncoding, Marking))
         {
-            if (start.StartsWith(encoding.Preamble))
-            {
-                return encoding;
-            }
+            // The decoder that a BOM selects replaces invalid bytes with U+FFFD.
+            text = text.ToString().Replace("\uFFFD", Invalid, StringComparison.Ordinal);
         }
 
-        return start is [not 0, 0, ..] ? PlainUtf16 : Plain;
+        byte[] utf8 = new byte[Encoding.UTF8.GetByteCount(text)];
+        Encoding.UTF8.GetBytes(text, utf8);
+        return utf8;
+    }
+
+    /// <summary>Returns null for correctly decoded text, and otherwise the end of a sentence that begins with "the text is".</summary>
+    public static string? FindFault(ReadOnlySpan<byte> utf8)
+    {
+        if (utf8.Contains((byte)0))
+        {
+            return "not UTF-8, because it has a NUL byte; if it is UTF-16 without a byte order mark, convert it to UTF-8";
+        }
+
+        return utf8.IndexOf(InvalidBytes) >= 0 || !Utf8.IsValid(utf8) ? NotUtf8 : null;
     }
 
     /// <summary>Decodes text and removes its BOM.</summary>
     /// <exception cref="TextEncodingException">The text is not in a supported encoding.</exception>
     public static string Decode(ReadOnlySpan<byte> bytes)
     {
-        Encoding encoding = FindEncoding(bytes);
-        ReadOnlySpan<byte> text = bytes[encoding.Preamble.Length..];
-        try
+        using StreamReader reader = Open(new MemoryStream(bytes.ToArray()));
+        string text = reader.ReadToEnd();
+        int number = 0;
+        foreach (string line in text.Split('\n'))
         {
-            return encoding.GetString(text);
+            number++;
+            if (FindFault(ToUtf8(reader, line)) is { } fault)
+            {
+                throw new TextEncodingException(number, $"the text is {fault}");
+            }
         }
-        catch (DecoderFallbackException error)
-        {
-            // The index of an unpaired high surrogate lies after it, so the text before the index can be invalid too.
-            var lenient = (Encoding)encoding.Clone();
-            lenient.DecoderFallback = DecoderFallback.ReplacementFallback;
-            int line = 1 + lenient.GetString(text[..error.Index]).Count(each => each == '\n');
-            throw new TextEncodingException(line, Describe(error, encoding), error);
-        }
+
+        return text;
+    }
+
+    /// <summary>Encodes the new text of a file in the file's encoding, with a BOM if the file has one.</summary>
+    public static byte[] EncodeLike(string text, byte[] file)
+    {
+        using StreamReader reader = Open(new MemoryStream(file));
+        reader.Peek();
+        ReadOnlySpan<byte> mark = reader.CurrentEncoding.Preamble;
+        return [.. file.AsSpan().StartsWith(mark) ? mark : [], .. reader.CurrentEncoding.GetBytes(text)];
     }
 
     /// <summary>Reads a text file.</summary>
@@ -92,88 +107,5 @@ internal static class InputText
         return length <= bytesMax
             ? Decode(buffer.AsSpan(0, length))
             : throw new IOException($"the file is larger than the limit of {bytesMax} bytes");
-    }
-
-    /// <summary>Converts text to UTF-8 without a BOM. UTF-8 input is neither copied nor validated.</summary>
-    /// <exception cref="TextEncodingException">The text is invalid UTF-16.</exception>
-    public static ReadOnlySpan<byte> ToUtf8(ReadOnlySpan<byte> bytes)
-    {
-        Encoding encoding = FindEncoding(bytes);
-        return encoding is UTF8Encoding ? bytes[encoding.Preamble.Length..] : Encoding.UTF8.GetBytes(Decode(bytes));
-    }
-
-    /// <summary>
-    /// Wraps a stream to convert it to UTF-8 without a BOM as data arrives. Reading invalid UTF-16 throws
-    /// <see cref="DecoderFallbackException"/>; UTF-8 is not validated.
-    /// </summary>
-    public static async Task<Stream> ToUtf8Async(Stream input, CancellationToken cancellationToken)
-    {
-        byte[] start = new byte[MarkBytesMax];
-        int length = 0;
-        int read = -1;
-        while (read != 0 && MayBeginMark(start.AsSpan(0, length)))
-        {
-            read = await input.ReadAsync(start.AsMemory(length), cancellationToken).ConfigureAwait(false);
-            length += read;
-        }
-
-        Encoding encoding = FindEncoding(start.AsSpan(0, length));
-        var text = new BegunStream(start.AsMemory(encoding.Preamble.Length..length), input);
-        return encoding is UTF8Encoding ? text : Encoding.CreateTranscodingStream(text, encoding, Encoding.UTF8);
-    }
-
-    private static string Describe(DecoderFallbackException error, Encoding encoding) => encoding is UTF8Encoding
-        ? $"byte 0x{error.BytesUnknown![0]:X2} is not UTF-8; if the text is in an old code page such as Windows-1252, save it as UTF-8"
-        : $"the text is not valid {encoding.WebName}; save it as UTF-8";
-
-    /// <summary>Whether more bytes are needed to know; never where a line could end.</summary>
-    private static bool MayBeginMark(ReadOnlySpan<byte> start) => start.Length < MarkBytesMax && start switch
-    {
-        [] or [0xef or 0xfe or 0xff, ..] => true,
-        [not (byte)'\n'] => true,
-        _ => false,
-    };
-
-    /// <summary>A stream of which the beginning was read already.</summary>
-    private sealed class BegunStream(ReadOnlyMemory<byte> start, Stream rest) : Stream
-    {
-        private ReadOnlyMemory<byte> _start = start;
-
-        public override bool CanRead => true;
-
-        public override bool CanSeek => false;
-
-        public override bool CanWrite => false;
-
-        public override long Length => throw new NotSupportedException();
-
-        public override long Position
-        {
-            get => throw new NotSupportedException();
-            set => throw new NotSupportedException();
-        }
-
-        public override int Read(byte[] buffer, int offset, int count) => Take(buffer.AsSpan(offset, count)) is > 0 and var taken
-            ? taken
-            : rest.Read(buffer, offset, count);
-
-        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-            Take(buffer.Span) is > 0 and var taken ? ValueTask.FromResult(taken) : rest.ReadAsync(buffer, cancellationToken);
-
-        public override void Flush() => throw new NotSupportedException();
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
-
-        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-        private int Take(Span<byte> buffer)
-        {
-            int length = Math.Min(buffer.Length, _start.Length);
-            _start.Span[..length].CopyTo(buffer);
-            _start = _start[length..];
-            return length;
-        }
     }
 }

@@ -26,7 +26,8 @@ internal sealed class SendOptions
 
     public Option<FileInfo?> File { get; } = new("--file", "-f")
     {
-        Description = "Send the content of a file as one message, as application/octet-stream if it is not text.",
+        Description = "Send the content of a file as one message, as application/octet-stream if it is not UTF-8 text. "
+            + "To convert UTF-16, add a text or JSON --content-type.",
         HelpName = "PATH",
     };
 

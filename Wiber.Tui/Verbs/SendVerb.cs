@@ -20,9 +20,9 @@ internal static class SendVerb
             By default, returns when the message is on disk on a majority of nodes, and prints its position:
             TOPIC[PARTITION]@OFFSET id=ID. If the text looks like an option, put it after --.
 
-            Standard input can be UTF-8 or UTF-16, and is published in order, in batches. Each line is sent within about 20 ms, even
-            if no more input follows. An empty line is an empty message. If a line is not acknowledged, the command reports its line
-            number and exits with code 1. A summary is written to standard error.
+            Standard input can be UTF-8, or UTF-16 with a byte order mark, and is published in order, in batches. Each line is sent
+            within about 20 ms, even if no more input follows. An empty line is an empty message. If a line is not acknowledged, the
+            command reports its line number and exits with code 1. A summary is written to standard error.
 
             With --json, prints one line per message: {"topic", "partition", "offset", "id", "duplicate", "timestamp"}, plus
             "deliverAt" for a delayed message. If an ID belongs to a cancelled job, the line has "cancelled", and the exit code is 1.
@@ -180,13 +180,13 @@ internal static class SendVerb
         }
 
         byte[] payload = await File.ReadAllBytesAsync(file.FullName, context.CancellationToken);
-        OutgoingMessage message = import.CreateMessage(payload);
-        if (message.ContentType != import.Template.ContentType && InputText.FindEncoding(payload) is not UTF8Encoding)
+        try
         {
-            context.Error.WriteLine(
-                $"wiber: sending {file} as binary data; if it is UTF-16 text, add --content-type text/plain to send it as text");
+            return import.CreateMessage(payload);
         }
-
-        return message;
+        catch (TextEncodingException error)
+        {
+            throw new CommandException(ExitCode.Usage, $"--file {file}: {error.Message}; if it is binary, {import.BinaryRemedy}", error);
+        }
     }
 }

@@ -24,7 +24,8 @@ public sealed class ImportExportTests(DashboardFixture fixture) : DashboardTests
         Assert.DoesNotContain("--content-type", rejected, StringComparison.Ordinal);
         Assert.Contains("\"kye\" is unknown", await UploadAsync(page, "typo.jsonl", """{"payload":"x","kye":"k"}"""u8.ToArray()));
 
-        Assert.Equal("2 messages stored.", await UploadAsync(page, "no-bom.txt", Encoding.Unicode.GetBytes("gr\u00fcn\r\nblau")));
+        Assert.Contains("without a byte order mark", await UploadAsync(page, "no-bom.txt", Encoding.Unicode.GetBytes("gr\u00fcn\r\nblau")));
+        Assert.Equal("2 messages stored.", await UploadAsync(page, "utf-16.txt", Encoding.Unicode.GetBytes("\ufeffgr\u00fcn\r\nblau")));
         Assert.Equal("1 message stored.", await UploadAsync(page, "array.jsonl", "[\n{\"payload\":\n\"item\"}\n]"u8.ToArray()));
         byte[] utf16Json = [.. Encoding.Unicode.Preamble, .. Encoding.Unicode.GetBytes("{\"price\": 2.50}")];
         Assert.Equal("1 message stored.", await UploadAsync(page, "price.json", utf16Json));

@@ -2,7 +2,6 @@ using System.Text.Json;
 using System.Text.Unicode;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Problem = Wiber.Node.Api.Problems.Problem;
@@ -17,6 +16,9 @@ namespace Wiber.Node.Api.Publishing;
 /// </summary>
 internal static class MessageJsonReader
 {
+    private const string NotUtf8 =
+        "the request body is not valid UTF-8; if it uses UTF-16 or a legacy code page such as Windows-1252, convert it to UTF-8";
+
     private const double UsPerMs = 1_000;
 
     /// <summary>More than there is between the first time and the last.</summary>
@@ -88,19 +90,13 @@ internal static class MessageJsonReader
     {
         try
         {
-            ReadOnlySpan<byte> text = InputText.ToUtf8(body);
-            return Utf8.IsValid(text)
-                ? read(text, batch)
-                : throw Invalid(
-                    batch, "the request body is not valid UTF-8; if it uses a legacy code page such as Windows-1252, convert it to UTF-8");
-        }
-        catch (TextEncodingException exception)
-        {
-            throw Invalid(batch, exception.Message);
+            // RFC 8259 permits ignoring a BOM, which curl sends along with a file.
+            ReadOnlySpan<byte> text = body.StartsWith("\uFEFF"u8) ? body[3..] : body;
+            return Utf8.IsValid(text) ? read(text, batch) : throw Invalid(batch, NotUtf8);
         }
         catch (JsonException exception)
         {
-            throw Invalid(batch, $"not valid JSON: {exception.Message}");
+            throw Invalid(batch, body.Contains((byte)0) ? NotUtf8 : $"not valid JSON: {exception.Message}");
         }
         catch (InvalidOperationException)
         {

@@ -1,4 +1,3 @@
-using System.Text;
 using Tomlyn.Syntax;
 using Wiber.Client.Files;
 using Wiber.Client.Text;
@@ -96,10 +95,9 @@ internal static class ClusterConfigEditor
         try
         {
             byte[] before = File.ReadAllBytes(path);
-            Encoding encoding = InputText.FindEncoding(before);
             string text = change(InputText.Decode(before));
             ClusterConfigReader.Parse(text, path, path);
-            var edit = new ClusterConfigEdit(path, before, [.. encoding.Preamble, .. encoding.GetBytes(text)]);
+            var edit = new ClusterConfigEdit(path, before, InputText.EncodeLike(text, before));
             edit.Apply();
             return edit;
         }

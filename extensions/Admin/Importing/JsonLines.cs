@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Unicode;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Text;
 
 namespace Wiber.Client.Importing;
 
@@ -34,9 +35,9 @@ internal sealed class JsonLines(OutgoingMessage template, string binaryRemedy = 
             return null;
         }
 
-        if (!Utf8.IsValid(line.Span))
+        if (InputText.FindFault(line.Span) is { } misread)
         {
-            return Refuse(PayloadCheck.NotUtf8, out fault);
+            return Refuse(misread, out fault);
         }
 
         try
@@ -189,7 +190,7 @@ internal enum LineKind
     /// <summary>Whatever is between two line ends.</summary>
     Bytes,
 
-    /// <summary>Text, in any encoding that can be known.</summary>
+    /// <summary>Text in UTF-8, or with a byte order mark.</summary>
     Text,
 
     /// <summary>JSON: a value a line, or an array of them, over as many lines as it takes.</summary>
@@ -234,7 +235,9 @@ internal sealed class PayloadLines(OutgoingMessage template, string binaryRemedy
             return null;
         }
 
-        fault = PayloadCheck.Find(line.Span, template.ContentType, binaryRemedy);
+        fault = Kind == LineKind.Text && InputText.FindFault(line.Span) is { } misread
+            ? $"{misread}; if it is binary, {binaryRemedy}"
+            : PayloadCheck.Find(line.Span, template.ContentType, binaryRemedy);
         return fault is null ? template with { Payload = line } : null;
     }
 }
@@ -242,9 +245,6 @@ internal sealed class PayloadLines(OutgoingMessage template, string binaryRemedy
 /// <summary>Finds a payload that is not what its content type says before it is sent, when its line can still be named.</summary>
 internal static class PayloadCheck
 {
-    /// <summary>What is said of text that is in no encoding that can be known.</summary>
-    public const string NotUtf8 = "not valid UTF-8; if it uses a legacy code page such as Windows-1252, convert it to UTF-8";
-
     /// <summary>The default advice for a text payload that may be binary data.</summary>
     public const string BinaryRemedy = "specify a content type";
 
@@ -253,12 +253,12 @@ internal static class PayloadCheck
     {
         if (PayloadForm.IsText(contentType))
         {
-            return Utf8.IsValid(payload) ? null : $"{NotUtf8}; if it is binary, {binaryRemedy}";
+            return Utf8.IsValid(payload) ? null : $"{InputText.NotUtf8}; if it is binary, {binaryRemedy}";
         }
 
         return !PayloadForm.IsJson(contentType) || IsJson(payload) ? null
             : Utf8.IsValid(payload) ? "not a single JSON value, which its content type requires"
-            : NotUtf8;
+            : InputText.NotUtf8;
     }
 
     private static bool IsJson(ReadOnlySpan<byte> payload)

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Text;
 using Wiber.Client.Text;
 
 namespace Wiber.Client.Importing;
@@ -26,10 +25,15 @@ internal sealed class LineChunker(Stream input, LineChunkOptions options)
 {
     private const int BufferBytes = 64 * 1024;
 
+    /// <summary>More than a pipe holds, because a reader whose buffer was filled waits for more input before it returns any.</summary>
+    private const int ReaderBytes = 80_000;
+
+    private readonly StreamReader? _text = options.Kind == LineKind.Bytes ? null : InputText.Open(input, ReaderBytes);
+    private readonly char[] _chars = new char[BufferBytes];
+    private readonly byte[] _bytes = new byte[BufferBytes];
     private readonly JsonLineEnds? _jsonEnds = options.Kind == LineKind.Json ? new JsonLineEnds() : null;
 
-    // Bytes are only ever appended, and a full buffer is left behind for a new one: lines that were handed on stay valid, even
-    // while a read into the rest of their buffer is under way.
+    // Bytes are only ever appended, and a full buffer is left behind for a new one: lines that were handed on stay valid.
     private byte[] _buffer = new byte[BufferBytes];
     private int _start;
     private int _searched;
@@ -41,16 +45,13 @@ internal sealed class LineChunker(Stream input, LineChunkOptions options)
     /// <summary>The line that begins at the start.</summary>
     private long _number = 1;
 
-    /// <summary>The input, decoded if it is text; there once the first bytes are.</summary>
-    private Stream? _text;
-
     /// <summary>Reads to the end. The input is read ahead by one buffer at most while a chunk is being worked on.</summary>
     /// <exception cref="LineInputException">After the lines before it were handed on.</exception>
     public async IAsyncEnumerable<IReadOnlyList<InputLine>> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var lines = new List<InputLine>();
         int bytes = 0;
-        Task<int>? read = null;
+        Task<ReadOnlyMemory<byte>>? read = null;
         Task linger = Task.CompletedTask;
         while (true)
         {
@@ -67,17 +68,15 @@ internal sealed class LineChunker(Stream input, LineChunkOptions options)
             bool isLineTooLong = !isFull && _end - _start > options.LineBytesMax;
             if (!isFull && !isOver && !isLineTooLong)
             {
-                read ??= StartRead(cancellationToken);
+                // Console streams block the caller even in ReadAsync.
+                read ??= Task.Run(() => ReadInputAsync(cancellationToken), cancellationToken);
 
                 // Lines that wait go out before a failure of the next read is told.
                 if (lines.Count == 0 || (await Task.WhenAny(read, linger).ConfigureAwait(false) == read && !read.IsFaulted))
                 {
                     // A read of a terminal or pipe cannot be taken back; it is left behind when the caller gives up.
-                    int length = await read.WaitAsync(cancellationToken).ConfigureAwait(false);
+                    Append((await read.WaitAsync(cancellationToken).ConfigureAwait(false)).Span);
                     read = null;
-                    _end += length;
-                    _isAtEnd = length == 0;
-                    ConvertCrLineEnds(length);
                     continue;
                 }
             }
@@ -152,38 +151,44 @@ internal sealed class LineChunker(Stream input, LineChunkOptions options)
         return true;
     }
 
-    private Task<int> StartRead(CancellationToken cancellationToken)
+    private void Append(ReadOnlySpan<byte> bytes)
     {
-        if (_end == _buffer.Length)
+        if (bytes.Length > _buffer.Length - _end)
         {
             int rest = _end - _start;
-            byte[] next = new byte[Math.Max(BufferBytes, rest * 2)];
+            byte[] next = new byte[Math.Max(BufferBytes, (rest * 2) + bytes.Length)];
             _buffer.AsSpan(_start, rest).CopyTo(next);
-            _buffer = next;
-            _start = 0;
-            _searched = rest;
-            _end = rest;
+            (_buffer, _searched, _end, _start) = (next, rest, rest, 0);
         }
 
-        Memory<byte> free = _buffer.AsMemory(_end);
-
-        // Console streams block the caller even in ReadAsync.
-        return Task.Run(() => ReadAsync(free, cancellationToken), cancellationToken);
+        bytes.CopyTo(_buffer.AsSpan(_end));
+        _end += bytes.Length;
+        _isAtEnd = bytes.IsEmpty;
+        ConvertCrLineEnds(bytes.Length);
     }
 
-    private async Task<int> ReadAsync(Memory<byte> free, CancellationToken cancellationToken)
+    private async Task<ReadOnlyMemory<byte>> ReadInputAsync(CancellationToken cancellationToken)
     {
-        try
+        if (_text is null)
         {
-            _text ??= options.Kind == LineKind.Bytes
-                ? input
-                : await InputText.ToUtf8Async(input, cancellationToken).ConfigureAwait(false);
-            return await _text.ReadAsync(free, cancellationToken).ConfigureAwait(false);
+            return _bytes.AsMemory(0, await input.ReadAsync(_bytes, cancellationToken).ConfigureAwait(false));
         }
-        catch (DecoderFallbackException)
+
+        // The last element is kept free, to complete a surrogate pair. The reader already has its second half.
+        int length = await _text.ReadAsync(_chars.AsMemory(..^1), cancellationToken).ConfigureAwait(false);
+        if (length > 0 && char.IsHighSurrogate(_chars[length - 1]))
         {
-            throw new LineInputException(_number, "the input is not valid UTF-16; convert it to UTF-8");
+            _chars[length++] = (char)_text.Read();
         }
+
+        // In UTF-16 without a BOM, the first NUL can follow the first LF. The line before it must be rejected too.
+        int end = _hasLines ? -1 : Array.IndexOf(_chars, '\n', 0, length);
+        if (end >= 0 && end + 1 < length && _chars[end + 1] == '\0')
+        {
+            _chars[end] = '\0';
+        }
+
+        return InputText.ToUtf8(_text, _chars.AsSpan(0, length));
     }
 }
 

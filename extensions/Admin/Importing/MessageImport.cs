@@ -1,4 +1,4 @@
-using System.Text.Unicode;
+using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
@@ -41,15 +41,15 @@ internal sealed class MessageImport(string topic)
 
     /// <summary>
     /// Creates one message from the content of a file. If the template specifies a text or JSON content type, the content is
-    /// converted to UTF-8. Otherwise it stays unchanged, and is application/octet-stream by default unless it is valid UTF-8.
+    /// converted to UTF-8. Otherwise it stays unchanged, and is application/octet-stream by default unless it is UTF-8 without NUL bytes.
     /// </summary>
-    /// <exception cref="TextEncodingException">The content is invalid UTF-16.</exception>
+    /// <exception cref="TextEncodingException">The content type is text or JSON, but the content is not.</exception>
     public OutgoingMessage CreateMessage(ReadOnlyMemory<byte> content) => Template.ContentType switch
     {
-        null when Utf8.IsValid(content.Span) => Template with { Payload = content },
+        null when InputText.FindFault(content.Span) is null => Template with { Payload = content },
         null => Template with { Payload = content, ContentType = "application/octet-stream" },
         var type when PayloadForm.IsText(type) || PayloadForm.IsJson(type) =>
-            Template with { Payload = InputText.ToUtf8(content.Span).ToArray() },
+            Template with { Payload = Encoding.UTF8.GetBytes(InputText.Decode(content.Span)) },
 
         // Binary data may begin with the bytes of a BOM.
         _ => Template with { Payload = content },
@@ -65,7 +65,7 @@ internal sealed class MessageImport(string topic)
 
     /// <summary>
     /// Publishes one message per line, in order, and stops at the first line that is invalid or is not acknowledged. Text can be
-    /// UTF-8 or UTF-16.
+    /// UTF-8, or UTF-16 with a byte order mark.
     /// </summary>
     /// <param name="client">The client to publish with.</param>
     /// <param name="input">The lines.</param>

@@ -160,11 +160,21 @@ public sealed class MessageJsonReaderTests
     }
 
     [Theory]
-    [InlineData("utf-8")]
-    [InlineData("utf-16")]
-    public void Files_are_taken_as_they_were_saved(string name)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_body_in_UTF16_is_rejected_with_the_cause(bool hasMark)
     {
-        var encoding = Encoding.GetEncoding(name);
+        byte[] body = Encoding.Unicode.GetBytes((hasMark ? "\ufeff" : "") + "{\"payload\":\"a\"}");
+
+        ProblemException error = Assert.Throws<ProblemException>(() => MessageJsonReader.ReadDocument(body, NewBatch()));
+
+        Assert.Contains("UTF-16", error.Problem.Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_UTF8_byte_order_mark_is_ignored()
+    {
+        Encoding encoding = Encoding.UTF8;
         byte[] lines = [.. encoding.GetPreamble(), .. encoding.GetBytes("{\"payload\":\"é\"}\r\n\r\n{\"payload\":2}\r\n")];
         byte[] array = [.. encoding.GetPreamble(), .. encoding.GetBytes("\r\n[{\"payload\":\"é\"},\r\n {\"payload\":2}]\r\n")];
         (RoutedBatch asLines, RoutedBatch asArray, RoutedBatch asDocument) = (NewBatch(), NewBatch(), NewBatch());

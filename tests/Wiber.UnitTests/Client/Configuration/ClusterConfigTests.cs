@@ -106,8 +106,8 @@ public sealed class ClusterConfigTests : IDisposable
 
         ClusterConfigException error = Assert.Throws<ClusterConfigException>(() => ClusterConfig.Load(path));
 
-        Assert.StartsWith($"{path}:5: byte 0xFC is not UTF-8", error.Message);
-        Assert.Contains("save it as UTF-8", error.Message);
+        Assert.StartsWith($"{path}:5: the text is not valid UTF-8", error.Message);
+        Assert.Contains("convert it to UTF-8", error.Message);
     }
 
     [Fact]

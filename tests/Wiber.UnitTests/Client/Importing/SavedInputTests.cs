@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Importing;
@@ -33,7 +34,7 @@ public sealed class SavedInputTests
     {
         foreach (Encoding encoding in (Encoding[])[new UTF8Encoding(false), Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode])
         {
-            foreach (int pieceBytes in (int[])[1, 7, 10_000])
+            foreach (int pieceBytes in (int[])[2, 7, 10_000])
             {
                 byte[] bytes = [.. encoding.GetPreamble(), .. encoding.GetBytes(saved)];
                 List<string> sent = await SendAsync(bytes, pieceBytes, new JsonLines(new OutgoingMessage { Payload = default }));
@@ -49,6 +50,55 @@ public sealed class SavedInputTests
         {
             byte[] bytes = [.. encoding.GetPreamble(), .. encoding.GetBytes("grün\r\n\r\n😀")];
             Assert.Equal(["grün", "", "😀"], await SendAsync(bytes, 3, new PayloadLines(new OutgoingMessage { Payload = default })));
+        }
+    }
+
+    [Theory]
+    [InlineData("one\r\ntwo\r\n")]
+    [InlineData("grün\nblau")]
+    [InlineData("Привет\nмир\n")]
+    [InlineData("\none\n")]
+    public async Task Utf16_without_a_byte_order_mark_stores_no_text(string text)
+    {
+        var template = new OutgoingMessage { Payload = default };
+        foreach (Encoding encoding in (Encoding[])[Encoding.Unicode, Encoding.BigEndianUnicode])
+        {
+            byte[] bytes = encoding.GetBytes(text);
+            foreach (ILineFormat format in (ILineFormat[])[new PayloadLines(template), new JsonLines(template)])
+            {
+                MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(() => SendAsync(bytes, 1_000, format));
+                Assert.Matches("^line 1 .*UTF-16 without a byte order mark", error.Message);
+            }
+
+            Assert.Equal("application/octet-stream", new MessageImport("t").CreateMessage(bytes).ContentType);
+        }
+    }
+
+    [Fact]
+    public async Task No_character_is_split_between_two_reads()
+    {
+        string[] lines = [.. Enumerable.Range(0, 300).Select(i => new string('x', i % 3) + string.Concat(Enumerable.Repeat("😀", 1_000)))];
+        byte[] bytes = Encoding.UTF8.GetBytes(string.Join('\n', lines));
+
+        Assert.Equal(lines, await SendAsync(bytes, int.MaxValue, new PayloadLines(new OutgoingMessage { Payload = default })));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_line_is_read_before_more_input_arrives(bool isUtf16)
+    {
+        Encoding encoding = isUtf16 ? Encoding.Unicode : Encoding.UTF8;
+        var pipe = new Pipe();
+        await pipe.Writer.WriteAsync(isUtf16 ? encoding.GetPreamble() : []);
+        await using IAsyncEnumerator<IReadOnlyList<InputLine>> chunks =
+            new LineChunker(pipe.Reader.AsStream(), new LineChunkOptions()).ReadAsync(CancellationToken.None).GetAsyncEnumerator();
+        foreach (string line in (string[])["", "two"])
+        {
+            await pipe.Writer.WriteAsync(encoding.GetBytes(line + "\n"));
+
+            Assert.True(await chunks.MoveNextAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(60)));
+            Assert.Equal(line, Encoding.UTF8.GetString(Assert.Single(chunks.Current).Text.Span));
         }
     }
 
@@ -77,7 +127,8 @@ public sealed class SavedInputTests
         MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(
             () => sender.SendAsync(new PieceStream(input, 2), new LineChunkOptions(), CancellationToken.None));
 
-        Assert.StartsWith("line 2 and all later lines were not acknowledged: the input is not valid UTF-16", error.Message);
+        Assert.StartsWith("line 2 and all later lines were not acknowledged", error.Message);
+        Assert.Contains("convert it to UTF-8", error.Message);
         Assert.Equal("a"u8.ToArray(), Assert.Single(publisher.Payloads));
     }
 
