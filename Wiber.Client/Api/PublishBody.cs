@@ -226,13 +226,18 @@ public sealed record RelayRequest
 internal sealed class TimestampConverter : JsonConverter<DateTimeOffset>
 {
     private const string Format = "yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'";
+    private const int FormattedLength = 27;
 
     public static string ToText(DateTimeOffset value) => value.UtcDateTime.ToString(Format, CultureInfo.InvariantCulture);
 
-    public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-        Instant.TryParse(reader.GetString(), out DateTimeOffset time)
+    public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+    {
+        // Each message has timestamps in the nodes' format, which the reader parses without allocating.
+        bool isOwnFormat = reader.ValueSpan is { Length: FormattedLength } and [.., (byte)'Z'];
+        return (isOwnFormat && reader.TryGetDateTimeOffset(out DateTimeOffset time)) || Instant.TryParse(reader.GetString(), out time)
             ? time
             : throw new JsonException("a timestamp must be in RFC 3339 format, such as 2026-01-31T12:00:00Z");
+    }
 
     public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options) =>
         writer.WriteStringValue(ToText(value));

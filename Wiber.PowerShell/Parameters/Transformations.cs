@@ -167,21 +167,20 @@ public sealed class InstantTransformationAttribute : ArgumentTransformationAttri
                 time = now - TimeSpan.FromMilliseconds(ms);
                 return true;
             case string text:
-                return (IsLocalDate(text)
-                        && DateTimeOffset.TryParse(text, CultureInfo.CurrentCulture, DateTimeStyles.AssumeLocal, out time))
-                    || Instant.TryParseTyped(text, DateTimeStyles.AssumeLocal, out time);
+                return Instant.TryParseTyped(text, DateTimeStyles.AssumeLocal, out time)
+                    || (IsLocalDate(text) && DateTimeOffset.TryParse(text, CultureInfo.CurrentCulture, DateTimeStyles.AssumeLocal, out time));
             default:
                 time = default;
                 return false;
         }
     }
 
-    /// <summary>Whether a text starts with a day or month and the session's date separator, as Export-Csv writes dates.</summary>
+    /// <summary>Whether a text starts with a day, month or year and the session's date separator, as Export-Csv writes dates.</summary>
     private static bool IsLocalDate(string text)
     {
         string date = text.TrimStart();
         int digits = date.TakeWhile(char.IsAsciiDigit).Count();
-        return digits is 1 or 2
+        return digits is 1 or 2 or 4
             && date[digits..].StartsWith(CultureInfo.CurrentCulture.DateTimeFormat.DateSeparator.Trim(), StringComparison.Ordinal);
     }
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Wiber.Client.Text;
 
 namespace Wiber.Tui.Monitor.State;
@@ -27,8 +26,7 @@ internal sealed record LogLine(DateTimeOffset? Time, string Level, string Text)
         DateTimeOffset? time = null;
         string level = "";
         int blank = kept.IndexOf(' ', StringComparison.Ordinal);
-        if (blank > 0 && kept[blank - 1] == 'Z' && DateTimeOffset.TryParse(
-            kept.AsSpan(0, blank), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset parsed))
+        if (blank > 0 && Instant.TryParse(kept.AsSpan(0, blank), out DateTimeOffset parsed))
         {
             time = parsed;
             rest = kept[(blank + 1)..];
