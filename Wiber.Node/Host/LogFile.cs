@@ -1,11 +1,10 @@
-using System.Buffers;
 using System.Globalization;
 using System.Text;
-using System.Text.Encodings.Web;
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Threading.Channels;
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
+using Wiber.Client.Logs;
 
 namespace Wiber.Node.Host;
 
@@ -27,10 +26,10 @@ internal sealed class LogFile : IAsyncDisposable
 
     private readonly Channel<(string Text, LogLevel Level)> _lines;
     private readonly string _path;
+    private readonly RotatingFile _file;
     private readonly TextWriter? _copy;
     private readonly Task _writing;
     private readonly TaskCompletionSource _closing = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private FileStream? _file;
     private long _dropped;
 
     /// <param name="path">The file; its folder is created.</param>
@@ -40,6 +39,7 @@ internal sealed class LogFile : IAsyncDisposable
     {
         Format = format;
         _path = path;
+        _file = new RotatingFile(path, FileBytesMax, FilesMax);
         _copy = copy;
         _lines = Channel.CreateBounded<(string, LogLevel)>(
             new BoundedChannelOptions(LinesMax) { SingleReader = true, FullMode = BoundedChannelFullMode.DropWrite },
@@ -54,11 +54,11 @@ internal sealed class LogFile : IAsyncDisposable
     /// <summary>Whether the copy goes to the <see cref="Journal"/>, and has a priority on each line.</summary>
     public bool CopiesToJournal { get; init; }
 
-    /// <summary>A rotation replaces and opens files by name, so the folder must still be the node's.</summary>
-    public Func<bool> MayRotate { private get; init; } = () => true;
+    /// <inheritdoc cref="RotatingFile.MayRotate"/>
+    public Func<bool> MayRotate { init => _file.MayRotate = value; }
 
-    /// <summary>Called after another program has rotated the file, and probably the other logs in its folder.</summary>
-    public Action? OnReopened { private get; init; }
+    /// <inheritdoc cref="RotatingFile.OnReopened"/>
+    public Action? OnReopened { init => _file.OnReopened = value; }
 
     public void Write(string line, LogLevel level = LogLevel.Information) => _lines.Writer.TryWrite((line, level));
 
@@ -84,10 +84,7 @@ internal sealed class LogFile : IAsyncDisposable
             await WriteBlockAsync(Encoding.UTF8.GetBytes(block));
         }
 
-        if (_file is not null)
-        {
-            await _file.DisposeAsync();
-        }
+        _file.Dispose();
     }
 
     /// <summary>
@@ -135,60 +132,19 @@ internal sealed class LogFile : IAsyncDisposable
 
     private async Task<bool> TryWriteAsync(byte[] block, bool isTold)
     {
-        long? length = null;
         try
         {
-            if (_file is not null && IsRotated(_file) && MayRotate())
-            {
-                await _file.DisposeAsync();
-                _file = null;
-                Directory.CreateDirectory(Path.GetDirectoryName(_path)!);
-                OnReopened?.Invoke();
-            }
-
-            if (_file?.Length > FileBytesMax && MayRotate())
-            {
-                await _file.DisposeAsync();
-                _file = null;
-                Rotate();
-            }
-
-            // Without a buffer, which would keep what could not be written.
-            _file ??= new FileStream(
-                _path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
-            length = _file.Length;
-            await _file.WriteAsync(block);
+            _file.Append(block);
             return true;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            if (length is { } before)
-            {
-                // Half of it may be there.
-                _file!.SetLength(before);
-            }
-
             if (!isTold)
             {
                 await Console.Error.WriteOrDropAsync($"cannot write {_path}: {exception.Message}{Environment.NewLine}");
             }
 
             return false;
-        }
-    }
-
-    /// <summary>Whether another program, such as logrotate, has renamed, deleted, replaced or truncated the open file.</summary>
-    private bool IsRotated(FileStream file) => new FileInfo(_path) is var current && (!current.Exists || current.Length != file.Position);
-
-    private void Rotate()
-    {
-        for (int number = FilesMax - 1; number >= 1; number--)
-        {
-            string older = number == 1 ? _path : $"{_path}.{number - 1}";
-            if (File.Exists(older))
-            {
-                SharedFile.Move(older, $"{_path}.{number}", overwrite: true);
-            }
         }
     }
 }
@@ -241,79 +197,41 @@ internal sealed record LogEvent(LogLevel Level, string Source, string Text)
 /// </summary>
 internal static class LogLine
 {
-    private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'";
     private const string TemplateField = "{OriginalFormat}";
 
-    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
-    public static string Format(LogFormat format, LogEvent happened) =>
-        format == LogFormat.Json ? FormatJson(happened) : FormatText(happened);
-
-    private static string FormatText(LogEvent happened) =>
-        $"{Time(happened)} {Name(happened.Level)} {happened.Source}: {happened.Text.ReplaceLineEndings("\\n")}";
-
-    private static string FormatJson(LogEvent happened)
+    public static string Format(LogFormat format, LogEvent happened)
     {
-        var line = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(line, Options))
+        var line = new JsonLogLine(TimestampConverter.ToText(happened.Time), Name(happened.Level), happened.Source, happened.Text);
+        if (format == LogFormat.Text)
         {
-            json.WriteStartObject();
-            json.WriteString("time"u8, Time(happened));
-            json.WriteString("level"u8, Name(happened.Level));
-            json.WriteString("source"u8, happened.Source);
-            json.WriteString("message"u8, happened.Text);
-            WriteFields(json, happened.Fields);
-            json.WriteEndObject();
+            return line.ToText();
         }
 
-        return Encoding.UTF8.GetString(line.WrittenSpan);
-    }
-
-    private static void WriteFields(Utf8JsonWriter json, IReadOnlyList<KeyValuePair<string, object?>> fields)
-    {
-        if (fields.FirstOrDefault(field => field.Key == TemplateField).Value is string template)
+        foreach ((string name, object? value) in happened.Fields)
         {
-            json.WriteString("template"u8, template);
-        }
-
-        // The same name may stand in a text twice; JSON readers disagree on what that means.
-        KeyValuePair<string, object?>[] named =
-        [
-            .. fields.Where(field => field.Key != TemplateField).DistinctBy(field => field.Key),
-        ];
-        if (named.Length == 0)
-        {
-            return;
-        }
-
-        json.WriteStartObject("fields"u8);
-        foreach ((string name, object? value) in named)
-        {
-            string key = char.ToLowerInvariant(name[0]) + name[1..];
-            switch (value)
+            if (name == TemplateField)
             {
-                case int or long:
-                    json.WriteNumber(key, Convert.ToInt64(value, CultureInfo.InvariantCulture));
-                    break;
-                case ulong number:
-                    json.WriteNumber(key, number);
-                    break;
-                case double number when double.IsFinite(number):
-                    json.WriteNumber(key, number);
-                    break;
-                case bool flag:
-                    json.WriteBoolean(key, flag);
-                    break;
-                default:
-                    json.WriteString(key, Convert.ToString(value, CultureInfo.InvariantCulture));
-                    break;
+                line.Template = value as string;
+            }
+            else
+            {
+                // A name can occur twice in a template, and JSON readers disagree on duplicate keys.
+                (line.Fields ??= []).TryAdd(char.ToLowerInvariant(name[0]) + name[1..], ToJson(value));
             }
         }
 
-        json.WriteEndObject();
+        return line.ToJson();
     }
 
-    private static string Time(LogEvent happened) => happened.Time.ToString(TimeFormat, CultureInfo.InvariantCulture);
+    private static JsonNode? ToJson(object? value) => value switch
+    {
+        int number => number,
+        long number => number,
+        ulong number => number,
+        double number when double.IsFinite(number) => number,
+        bool flag => flag,
+        _ => (JsonNode?)Convert.ToString(value, CultureInfo.InvariantCulture),
+    };
 
     private static string Name(LogLevel level) => level switch
     {

@@ -18,7 +18,6 @@ internal sealed class TextTable(params string[] columns)
     /// <summary>A longer text is shortened before another column is dropped for it.</summary>
     private const int TextWidthMax = 32;
 
-    private const int TextWidthMin = 8;
     private const int FillerWidthMin = 16;
 
     /// <summary>With less room, the last column is wrapped below its row instead of beside it.</summary>
@@ -56,11 +55,9 @@ internal sealed class TextTable(params string[] columns)
 
         Column? wrapped = WrapsLast ? shown[^1] : null;
         shown.RemoveAll(column => column == wrapped || (Optional.Contains(column.Name) && !column.HasValue));
-        Fit(shown, width);
+        shown = Fit(shown, width);
         return wrapped is { HasValue: true } ? AddWrapped(shown, wrapped, palette, width) : Align(shown, palette);
     }
-
-    private static int Measure(IEnumerable<int> widths) => widths.Sum(width => width + Gap.Length) - Gap.Length;
 
     private static IEnumerable<string> Align(List<Column> shown, Palette palette)
     {
@@ -82,7 +79,7 @@ internal sealed class TextTable(params string[] columns)
 
     private IEnumerable<string> AddWrapped(List<Column> shown, Column wrapped, Palette palette, int width)
     {
-        int start = Measure(shown.Select(column => column.Width)) + Gap.Length;
+        int start = shown.Sum(column => column.Width + Gap.Length);
         bool isBeside = Filler is null && width - start >= Math.Min(wrapped.Width, WrappedWidthMin);
         string margin = new(' ', isBeside ? start : Gap.Length);
         string[][] pieces =
@@ -99,34 +96,29 @@ internal sealed class TextTable(params string[] columns)
             : pieces[i - 1].Skip(isBeside ? 1 : 0).Select(text => margin + palette.Apply(wrapped.Cells[i - 1].Tone, text)).Prepend(line));
     }
 
-    private void Fit(List<Column> shown, int width)
+    private List<Column> Fit(List<Column> all, int width)
     {
-        Dictionary<Column, int> needed = shown.ToDictionary(
-            column => column, column => column.Name == Filler ? column.Truncate(FillerWidthMin).Width : column.Shorten(TextWidthMax).Width);
-        foreach (string name in Optional.TakeWhile(_ => Measure(shown.Select(column => needed[column])) > width))
+        List<ColumnFit> shown = ColumnFit.Fit(all.Select(Measure), width, Gap.Length);
+        foreach (ColumnFit fit in shown.Where(each => all[each.Index].Name != Filler))
         {
-            shown.RemoveAll(column => column.Name == name);
+            all[fit.Index] = all[fit.Index].Shorten(fit.Width);
+            fit.Width = all[fit.Index].Width;
         }
 
-        int filler = shown.FindIndex(column => column.Name == Filler);
-        int[] widths = [.. shown.Select((column, i) => i == filler ? needed[column] : column.Width)];
-        int[] texts = [.. Enumerable.Range(0, shown.Count).Where(i => !shown[i].IsNumber)];
-        while (Measure(widths) > width
-            && texts.Where(i => widths[i] > Math.Max(TextWidthMin, shown[i].Heading.Length)).ToArray() is [_, ..] longer)
+        if (shown.Find(each => all[each.Index].Name == Filler) is { } filler)
         {
-            widths[longer.MaxBy(i => widths[i])]--;
+            all[filler.Index] = all[filler.Index].Truncate(filler.Width + Math.Max(0, ColumnFit.CountSpare(shown, width, Gap.Length)));
         }
 
-        foreach (int i in texts.Where(i => i != filler))
-        {
-            shown[i] = shown[i].Shorten(widths[i]);
-            widths[i] = shown[i].Width;
-        }
+        return shown.ConvertAll(fit => all[fit.Index]);
+    }
 
-        if (filler >= 0)
-        {
-            shown[filler] = shown[filler].Truncate(widths[filler] + Math.Max(0, width - Measure(widths)));
-        }
+    private ColumnFit Measure(Column column, int index)
+    {
+        bool isFiller = column.Name == Filler;
+        int needed = isFiller ? column.Truncate(FillerWidthMin).Width : column.Shorten(TextWidthMax).Width;
+        int rank = Optional.Contains(column.Name) ? Optional.Length - Array.IndexOf(Optional, column.Name) : 0;
+        return new ColumnFit(index, column.Heading, column.IsNumber, rank, needed) { Width = isFiller ? needed : column.Width };
     }
 
     private sealed class Column(string name, Cell[] cells)
@@ -154,7 +146,7 @@ internal sealed class TextTable(params string[] columns)
             string text = Cells[row].Text;
 
             // A wide character takes two columns.
-            for (int chars = width; TextColumns.Width(text) > width && chars >= TextWidthMin; chars--)
+            for (int chars = width; TextColumns.Width(text) > width && chars >= ColumnFit.TextWidthMin; chars--)
             {
                 text = JobNames.Shorten(Cells[row].Text, chars, others);
             }

@@ -1,4 +1,5 @@
-using System.Globalization;
+using System.Text;
+using Wiber.Client.Logs;
 
 namespace Wiber.Tui.Workers;
 
@@ -15,15 +16,8 @@ internal sealed class WorkerLog(string path, long bytesMax = 10 << 20)
         {
             try
             {
-                using (var writer = new StreamWriter(new FileStream(path, FileMode.Append, FileAccess.Write, Shared)))
-                {
-                    writer.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:s}Z {line}"));
-                }
-
-                if (new FileInfo(path).Length >= bytesMax)
-                {
-                    File.Move(path, $"{path}.1", overwrite: true);
-                }
+                using var file = new RotatingFile(path, bytesMax, filesMax: 2);
+                file.Append(Encoding.UTF8.GetBytes($"{DateTime.UtcNow:s}Z {line}{Environment.NewLine}"));
             }
             catch (Exception error) when (error is IOException or UnauthorizedAccessException)
             {

@@ -12,7 +12,6 @@ internal sealed class GridLayout
     private const int Gap = 1;
     private const int UsualWidth = 80;
     private const int NameColumnsMin = 22;
-    private const int TextColumnsMin = 8;
 
     private readonly GridColumn[] _columns;
     private readonly string[][] _rows;
@@ -33,27 +32,17 @@ internal sealed class GridLayout
                     ? Math.Max(column.Title.Length, column.Least * Math.Max(width, UsualWidth) / UsualWidth)
                 : whole[i]),
         ];
-        List<int> shown = [.. Enumerable.Range(0, columns.Length)];
-        int CountSpare() => width - shown.Sum(i => _widths[i] + Gap) + Gap;
-
-        while (CountSpare() < 0 && shown.Any(i => columns[i].Rank > 0))
-        {
-            shown.Remove(shown.MaxBy(i => columns[i].Rank));
-        }
-
-        bool CanShrink(int i) => !columns[i].IsRight && _widths[i] > Math.Max(TextColumnsMin, columns[i].Title.Length);
-        while (CountSpare() < 0 && shown.Any(CanShrink))
-        {
-            _widths[shown.Where(CanShrink).MaxBy(i => _widths[i])]--;
-        }
+        List<ColumnFit> shown = ColumnFit.Fit(
+            columns.Select((column, i) => new ColumnFit(i, column.Title, column.IsRight, column.Rank, _widths[i]) { Width = _widths[i] }), width, Gap);
 
         // The last column gets the spare width first, because it has the error or the message.
-        foreach (int i in Enumerable.Reverse(shown))
+        foreach (ColumnFit fit in Enumerable.Reverse(shown))
         {
-            _widths[i] = Math.Min(whole[i], _widths[i] + Math.Max(0, CountSpare()));
+            fit.Width = Math.Min(whole[fit.Index], fit.Width + Math.Max(0, ColumnFit.CountSpare(shown, width, Gap)));
+            _widths[fit.Index] = fit.Width;
         }
 
-        Shown = [.. shown];
+        Shown = [.. shown.Select(fit => fit.Index)];
     }
 
     /// <summary>The indexes of the columns that are shown.</summary>
