@@ -1,6 +1,5 @@
-using System.Text;
 using System.Text.Json;
-using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using Wiber.Client.Api;
 using Wiber.Client.Transport;
 
@@ -18,7 +17,7 @@ public sealed partial class WiberClient
     internal Task<UsageReport> SetQuotasAsync(
         string owner, (string Resource, long? Max)[] quotas, string[] removed, string[] topics, CancellationToken cancellationToken)
     {
-        var changes = new JsonObject();
+        var changes = new Dictionary<string, long?>();
         Array.ForEach(removed, resource => changes[resource] = null);
         foreach ((string resource, long? max) in quotas.Where(each => each.Max is not null))
         {
@@ -27,7 +26,7 @@ public sealed partial class WiberClient
                 : max;
         }
 
-        var body = new JsonObject { ["quotas"] = changes, ["topics"] = ToJsonArray(topics) };
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(new QuotaChange(changes, topics), InternalJsonContext.Default.QuotaChange);
         return changes.Count + topics.Length == 0
             ? throw new WiberApiException("invalid_argument", null, "specify a quota to set or remove, or a topic to transfer")
             : SendForUsageAsync(ChangeQuota(HttpMethod.Patch, owner, "", body), cancellationToken);
@@ -35,42 +34,26 @@ public sealed partial class WiberClient
 
     internal Task<UsageReport> ReleaseUsageAsync(string owner, string[] resources, CancellationToken cancellationToken)
     {
-        ApiRequest request = ChangeQuota(HttpMethod.Post, owner, "/release", new JsonObject { ["resources"] = ToJsonArray(resources) });
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(new QuotaRelease(resources), InternalJsonContext.Default.QuotaRelease);
+        ApiRequest request = ChangeQuota(HttpMethod.Post, owner, "/release", body);
         return SendForUsageAsync(request with { Timeout = ReleaseTime, AttemptTimeout = ReleaseTime }, cancellationToken);
     }
 
-    private static JsonArray ToJsonArray(string[] texts) => new(Array.ConvertAll(texts, text => (JsonNode?)text));
+    private ApiRequest ChangeQuota(HttpMethod method, string owner, string action, byte[] body) =>
+        Change(method, $"/v1/quotas/{PathSegment(owner, "token")}{action}", body);
 
-    private ApiRequest ChangeQuota(HttpMethod method, string owner, string action, JsonObject body) =>
-        Change(method, $"/v1/quotas/{PathSegment(owner, "token")}{action}", Encoding.UTF8.GetBytes(body.ToJsonString()));
-
-    private async Task<UsageReport> SendForUsageAsync(ApiRequest request, CancellationToken cancellationToken)
-    {
-        try
-        {
-            using var document = JsonDocument.Parse(await SendToAllAsync(request, cancellationToken).ConfigureAwait(false));
-            return new UsageReport(
-                document.RootElement.GetProperty("usage").Deserialize(WiberJsonContext.Default.IReadOnlyListLimitUsage)!,
-                document.RootElement.GetProperty("unconfirmed").Deserialize(WiberJsonContext.Default.IReadOnlyListUnconfirmedNode)!);
-        }
-        catch (Exception error) when (error is JsonException or KeyNotFoundException)
-        {
-            throw NotOfThisApi(error);
-        }
-    }
+    private async Task<UsageReport> SendForUsageAsync(ApiRequest request, CancellationToken cancellationToken) =>
+        Read(await SendToAllAsync(request, cancellationToken).ConfigureAwait(false), UsageJsonContext.Default.UsageReport);
 }
 
 /// <summary>The response of the routes under <c>/v1/quotas</c>.</summary>
-internal sealed class UsageReport(IReadOnlyList<LimitUsage> usage, IReadOnlyList<UnconfirmedNode> unconfirmed)
+internal sealed record UsageReport(
+    [property: JsonRequired] IReadOnlyList<LimitUsage> Usage, [property: JsonRequired] IReadOnlyList<UnconfirmedNode> Unconfirmed)
 {
-    public IReadOnlyList<LimitUsage> Usage => usage;
-
-    public IReadOnlyList<UnconfirmedNode> Unconfirmed => unconfirmed;
-
     /// <summary>Describes the most that a release would remove, for a confirmation prompt.</summary>
     public string Describe(string owner, string[] resources) => string.Join(", ", resources.Select(resource =>
     {
-        LimitUsage? row = usage.FirstOrDefault(each => each.Owner == owner && each.Resource == resource);
+        LimitUsage? row = Usage.FirstOrDefault(each => each.Owner == owner && each.Resource == resource);
         return $"{row?.Used ?? 0} {(row?.Used == 1 ? resource.TrimEnd('s') : resource)}" + (row?.Names is { Count: > 0 } names
             ? $" with all messages ({string.Join(' ', names.Take(20))}{(names.Count > 20 ? " ..." : "")})"
             : "");

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using Wiber.Client.Api;
 
 namespace Wiber.Client;
@@ -22,7 +21,6 @@ public sealed partial class WiberClient
     {
         byte[] body = await _sender.SendAsync(Change(HttpMethod.Post, "/v1/time/rewind", default), cancellationToken)
             .ConfigureAwait(false);
-        using var response = JsonDocument.Parse(body);
-        return FromMicroseconds(response.RootElement.GetProperty("rewoundUs"u8).GetInt64());
+        return FromMicroseconds(Read(body, InternalJsonContext.Default.RewindResponse).RewoundUs);
     }
 }

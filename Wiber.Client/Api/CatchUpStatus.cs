@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Wiber.Client.Text;
 
 namespace Wiber.Client.Api;
@@ -27,14 +26,12 @@ public sealed record CatchUpStatus
     /// <summary>Returns null if the node is current, or if it or the leader does not report the measurements.</summary>
     internal static CatchUpStatus? Of(NodeStatus? node, NodeStatus? leader)
     {
-        if (node?.ReceivedBytesPerSecond is not { } rate || leader?.Peers is not { ValueKind: JsonValueKind.Array } peers)
+        if (node?.ReceivedBytesPerSecond is not { } rate || leader?.Peers is null)
         {
             return null;
         }
 
-        long bytes = peers.EnumerateArray()
-            .Where(peer => peer.TryGetProperty("id", out JsonElement id) && id.ValueEquals(node.Node))
-            .Sum(peer => peer.TryGetProperty("lagBytes", out JsonElement lag) ? lag.GetInt64() : 0);
+        long bytes = Array.Find(leader.ReadPeers(), peer => peer.Id == node.Node)?.LagBytes ?? 0;
         if (node.Storage is { MissingEntries: > 0 } storage && leader.Storage is { } source)
         {
             bytes += Math.Max(0, source.ArchiveBytes - storage.ArchiveBytes - storage.FetchedBytes);

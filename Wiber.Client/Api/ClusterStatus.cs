@@ -197,6 +197,10 @@ public sealed record NodeStatus
     /// <summary>Gets the last index in the node's log.</summary>
     public long LastLogIndex { get; init; }
 
+    /// <summary>Whether the node needs a snapshot from the leader.</summary>
+    [JsonInclude]
+    internal bool AwaitsSnapshot { get; init; }
+
     /// <summary>Gets the hash of the applied log entries.</summary>
     public LogHash? LogHash { get; init; }
 
@@ -243,7 +247,6 @@ public sealed record NodeStatus
     public string? RecoveryWait { get; init; }
 
     /// <summary>Gets the approximate duration of the fastest recent write to the log, or null from an idle or older node.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? LogWriteMs { get; init; }
 
     /// <summary>
@@ -343,6 +346,8 @@ public sealed record NodeStatus
 
     /// <summary>Gets the node's uptime in milliseconds.</summary>
     public long UptimeMs { get; init; }
+
+    internal PeerStatus[] ReadPeers() => Peers?.Deserialize(InternalJsonContext.Default.PeerStatusArray) ?? [];
 
     /// <summary>Removes the errors and IDs of jobs, which can quote messages, for readers who may not have the token's rights.</summary>
     internal NodeStatus WithoutJobErrors() =>

@@ -1,5 +1,4 @@
 using System.Numerics;
-using System.Text.Json;
 using Wiber.Client.Api;
 
 namespace Wiber.Client.Diagnostics;
@@ -31,13 +30,13 @@ internal sealed class ClusterLinks
     public bool IsInTouch(NodeStatus node) => Center is not null && AreInTouch(Center, node);
 
     /// <summary>Whether a node reports a working connection to a peer.</summary>
-    public static bool IsConnected(NodeStatus node, string peer) => ViewOf(node, peer) is { IsConnected: true };
+    public static bool IsConnected(NodeStatus node, string peer) => ViewOf(node, peer) is { Connected: true };
 
     /// <summary>What keeps a node and <see cref="Center"/> apart, and what to do.</summary>
     public ClusterFinding Describe(NodeStatus node, IClusterAdvice advice)
     {
         string center = $"{(Center!.Role == "leader" ? "the leader " : "")}{Center.Node}";
-        if (ViewOf(Center, node) is not { IsConnected: false } view)
+        if (ViewOf(Center, node) is not { Connected: false } view)
         {
             string why = ViewOf(node, Center)?.Problem is { } problem ? $": {problem}" : "";
             return Warn($"the node responds to clients but cannot connect to {center}{why}", advice.ShowLog(node.Node));
@@ -102,38 +101,17 @@ internal sealed class ClusterLinks
     private bool AreInTouch(NodeStatus one, NodeStatus other) => Reaches(one, other) && Reaches(other, one);
 
     private bool Reaches(NodeStatus node, NodeStatus peer) =>
-        node.IsolatedFrom?.Contains(peer.Node) != true && ViewOf(node, peer) is not { IsConnected: false };
+        node.IsolatedFrom?.Contains(peer.Node) != true && ViewOf(node, peer) is not { Connected: false };
 
     /// <summary>
     /// A node's report of its link to a peer, or null. A node that replays an old membership may report on a disk that the peer has
     /// replaced since, which shows nothing about the network.
     /// </summary>
-    private PeerView? ViewOf(NodeStatus node, NodeStatus peer) =>
+    private PeerStatus? ViewOf(NodeStatus node, NodeStatus peer) =>
         DiskOf(peer, node.Members) == DiskOf(peer, _members) ? ViewOf(node, peer.Node) : null;
 
     private static string? DiskOf(NodeStatus node, IEnumerable<ClusterMember>? members) =>
         members?.FirstOrDefault(member => member.Id == node.Node)?.Disk;
 
-    private static PeerView? ViewOf(NodeStatus node, string peer)
-    {
-        if (node.Peers is not { ValueKind: JsonValueKind.Array } peers)
-        {
-            return null;
-        }
-
-        foreach (JsonElement each in peers.EnumerateArray())
-        {
-            if (Text(each, "id") == peer && each.TryGetProperty("connected", out JsonElement connected))
-            {
-                return new PeerView(connected.ValueKind == JsonValueKind.True, Text(each, "url"), Text(each, "problem"));
-            }
-        }
-
-        return null;
-    }
-
-    private static string? Text(JsonElement peer, string name) =>
-        peer.TryGetProperty(name, out JsonElement value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
-
-    private sealed record PeerView(bool IsConnected, string? Url, string? Problem);
+    private static PeerStatus? ViewOf(NodeStatus node, string peer) => Array.Find(node.ReadPeers(), each => each.Id == peer);
 }

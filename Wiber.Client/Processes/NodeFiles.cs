@@ -189,7 +189,7 @@ internal sealed record NodePidFile(int Pid, string StartToken, string Node, stri
     {
         string path = NodeFiles.PidFile(dataDirectory);
         string temporary = path + ".new";
-        byte[] content = ToJson();
+        byte[] content = JsonSerializer.SerializeToUtf8Bytes(this, ProcessesJsonContext.Default.NodePidFile);
         try
         {
             File.WriteAllBytes(temporary, content);
@@ -236,26 +236,6 @@ internal sealed record NodePidFile(int Pid, string StartToken, string Node, stri
         && StartToken.EndsWith(local[local.LastIndexOf(':')..], StringComparison.Ordinal) && NodeLock.IsHeld(dataDirectory)
             ? this with { StartToken = local }
             : this;
-
-    /// <summary>Without the serializer, which every start of a node would have to load for these few values.</summary>
-    private byte[] ToJson()
-    {
-        using var content = new MemoryStream();
-        using (var json = new Utf8JsonWriter(content))
-        {
-            json.WriteStartObject();
-            json.WriteNumber("pid"u8, Pid);
-            json.WriteString("startToken"u8, StartToken);
-            json.WriteString("node"u8, Node);
-            json.WriteString("cluster"u8, Cluster);
-            json.WriteString("dataDirectory"u8, DataDirectory);
-            json.WriteString("url"u8, Url);
-            json.WriteString("version"u8, Version);
-            json.WriteEndObject();
-        }
-
-        return content.ToArray();
-    }
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]

@@ -66,7 +66,7 @@ internal sealed class NodeWebServer(
         .AddSingleton<QueueStepRunner>().AddSingleton<DeadJobSender>().AddSingleton<Jobs.Legacy.DelayedMessages>()
         .AddSingleton<JobSteering>().AddSingleton<JobScanGate>()
         .AddSingleton<FailedJobReader>()
-        .AddSingleton<StorageStatusWriter>().AddSingleton<WorkStatusWriter>().AddSingleton<InjectedFaults>().AddSingleton<RetiredPeers>()
+        .AddSingleton<StorageStatusReader>().AddSingleton<WorkStatusReader>().AddSingleton<InjectedFaults>().AddSingleton<RetiredPeers>()
         .AddSingleton<ClusterGate>().AddSingleton<LeaderForwarder>().AddSingleton<RequestKinds>().AddSingleton<SessionServices>()
         .AddSingleton<Func<Caller, ScheduleJsonWriter>>(provider => caller => provider.Create<ScheduleJsonWriter>(caller))
         .AddSingleton(provider => new OrderedReads(

@@ -212,6 +212,14 @@ internal sealed record RestartDocument(string Id, bool WasLeader, long DurationM
 /// <param name="Manifest">What the backup is of.</param>
 internal sealed record RestoreDocument(string Node, string DataDirectory, BackupManifest Manifest);
 
+internal sealed record QueueDocument(
+    string Queue, string Status, long Waiting, long Postponed, int Running, int Retrying, long Dead, long Done, int Workers);
+
+internal sealed record QueueListDocument(QueueDocument[] Queues);
+
+/// <summary>The oldest unfinished message of a group.</summary>
+internal sealed record OldestDocument(string Topic, int Partition, long Offset, DateTimeOffset? Timestamp);
+
 /// <summary>Writes the console's own documents without reflection.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, Converters = [typeof(TimestampConverter)])]
 [JsonSerializable(typeof(NodeActionResult))]
@@ -237,6 +245,8 @@ internal sealed record RestoreDocument(string Node, string DataDirectory, Backup
 [JsonSerializable(typeof(RestartDocument))]
 [JsonSerializable(typeof(JobLine))]
 [JsonSerializable(typeof(QueueHour))]
+[JsonSerializable(typeof(QueueListDocument))]
+[JsonSerializable(typeof(OldestDocument))]
 [JsonSerializable(typeof(ClusterTimeDocument))]
 [JsonSerializable(typeof(ClusterTimeStatisticsDocument))]
 internal sealed partial class TuiJsonContext : JsonSerializerContext;

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
@@ -17,14 +16,8 @@ internal sealed record GroupReport(GroupDescription Group, Message? Oldest)
 
     public string ToJson()
     {
-        JsonNode? oldest = Oldest is null ? null : new JsonObject
-        {
-            ["topic"] = Oldest.Topic,
-            ["partition"] = Oldest.Partition,
-            ["offset"] = Oldest.Offset,
-            ["timestamp"] = Oldest.Timestamp is { } time ? TimestampConverter.ToText(time) : null,
-        };
-        return $"{JsonLine.Of(Group)[..^1]},\"oldestUnfinished\":{oldest?.ToJsonString() ?? "null"}}}";
+        string oldest = Oldest is null ? "null" : JsonLine.Of(new OldestDocument(Oldest.Topic, Oldest.Partition, Oldest.Offset, Oldest.Timestamp));
+        return $"{JsonLine.Of(Group)[..^1]},\"oldestUnfinished\":{oldest}}}";
     }
 
     public IEnumerable<string> ToLines(Palette palette)

@@ -144,6 +144,12 @@ internal static class JsonLine
 
     public static string Of(ClusterTimeStatisticsDocument time) => Write(time, Tui.ClusterTimeStatisticsDocument);
 
+    public static string Of(QueueDocument queue) => Write(queue, Tui.QueueDocument);
+
+    public static string Of(QueueListDocument queues) => Write(queues, Tui.QueueListDocument);
+
+    public static string Of(OldestDocument oldest) => Write(oldest, Tui.OldestDocument);
+
     public static string Of(DoctorDocument doctor) => Write(doctor, Tui.DoctorDocument);
 
     private static string Write<T>(T value, JsonTypeInfo<T> type) => JsonSerializer.Serialize(value, type);

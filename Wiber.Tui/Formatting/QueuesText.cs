@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
 
@@ -32,18 +31,8 @@ internal static class QueuesText
         return table.Lines(palette);
     }
 
-    public static JsonObject ToJson(QueueSummary queue) => new()
-    {
-        ["queue"] = queue.Queue,
-        ["status"] = queue.Status,
-        ["waiting"] = queue.Waiting,
-        ["postponed"] = queue.Postponed,
-        ["running"] = queue.Running,
-        ["retrying"] = queue.Retrying,
-        ["dead"] = queue.Dead,
-        ["done"] = queue.Done,
-        ["workers"] = queue.Workers,
-    };
+    public static QueueDocument ToDocument(QueueSummary queue) =>
+        new(queue.Queue, queue.Status, queue.Waiting, queue.Postponed, queue.Running, queue.Retrying, queue.Dead, queue.Done, queue.Workers);
 
     /// <summary>Returns a queue's policy, after its status, counts and workers if they were read.</summary>
     public static IEnumerable<string> ToDetails(QueueDescription queue, QueueSummary? summary, Palette palette) =>

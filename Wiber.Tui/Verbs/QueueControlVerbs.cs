@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.Tui.CommandLine;
@@ -32,7 +31,7 @@ internal static class QueueControlVerbs
         using WiberClient client = await context.ConnectToLeaderAsync();
         IReadOnlyList<QueueSummary> queues = await QueueSummary.ListAsync(client, context.CancellationToken);
         context.Print(
-            context.IsJson ? [new JsonObject { ["queues"] = new JsonArray([.. queues.Select(QueuesText.ToJson)]) }.ToJsonString()]
+            context.IsJson ? [JsonLine.Of(new QueueListDocument([.. queues.Select(QueuesText.ToDocument)]))]
             : queues.Count == 0 ? ["no queues; declare one with: wiber queue create NAME"]
             : QueuesText.ToTable(queues, context.Palette));
         return ExitCode.Done;
@@ -109,6 +108,6 @@ internal static class QueueControlVerbs
     private static void Print(CommandContext context, GroupDescription group)
     {
         QueueSummary[] queue = QueueSummary.Of(group) is { } summary ? [summary] : [];
-        context.Print(context.IsJson ? queue.Select(each => QueuesText.ToJson(each).ToJsonString()) : QueuesText.ToTable(queue, context.Palette));
+        context.Print(context.IsJson ? queue.Select(each => JsonLine.Of(QueuesText.ToDocument(each))) : QueuesText.ToTable(queue, context.Palette));
     }
 }

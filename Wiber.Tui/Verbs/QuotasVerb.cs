@@ -172,9 +172,7 @@ internal static class QuotasVerb
         }
     }
 
-    private static string ToJson(UsageReport report) =>
-        $"{{\"usage\":{JsonSerializer.Serialize(report.Usage, WiberJsonContext.Default.IReadOnlyListLimitUsage)},"
-        + $"\"unconfirmed\":{JsonSerializer.Serialize(report.Unconfirmed, WiberJsonContext.Default.IReadOnlyListUnconfirmedNode)}}}";
+    private static string ToJson(UsageReport report) => JsonSerializer.Serialize(report, UsageJsonContext.Default.UsageReport);
 
     private static IEnumerable<string> ToLines(IReadOnlyList<LimitUsage> usage, Palette palette)
     {

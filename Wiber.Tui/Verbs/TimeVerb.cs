@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
@@ -60,7 +61,7 @@ internal static class TimeVerb
             string action = await client.DescribeRewindAsync(context.CancellationToken);
             Confirmation.Require(context, context.Arguments.GetValue(yes), $"{action}?");
             long us = (long)(await client.RewindTimestampsAsync(context.CancellationToken)).TotalMicroseconds;
-            context.Output.WriteLine(context.IsJson ? $$"""{"rewoundUs":{{us}}}"""
+            context.Output.WriteLine(context.IsJson ? JsonSerializer.Serialize(new RewindResponse(us), InternalJsonContext.Default.RewindResponse)
                 : us > 0 ? $"rewound timestamps by {Quantity.RoughTime(us / 1_000)}"
                 : "timestamps are not ahead");
             return ExitCode.Done;

@@ -16,26 +16,17 @@ internal sealed class ClientsEndpoint(NodeId self, ConnectedClients clients)
     public Task HandleAsync(HttpContext context)
     {
         ConnectedClient[] all = clients.ToArray();
-        return JsonAnswer.WriteAsync(context.Response, json =>
-        {
-            json.WriteStartObject();
-            json.WriteString("node"u8, self.Value);
-            json.WriteNumber("count"u8, all.Length);
-            json.WriteStartArray("clients"u8);
-            foreach (ConnectedClient client in all.TakeLast(ClientsMax))
-            {
-                json.WriteStartObject();
-                json.WriteString("protocol"u8, client.Protocol);
-                json.WriteString("address"u8, client.Address?.ToString());
-                json.WriteString("name"u8, client.Name);
-                json.WriteString("token"u8, client.Grant?.Name);
-                json.WriteString("role"u8, client.Grant is { } grant ? TokenFile.NameOf(grant.Role) : null);
-                json.WriteString("since"u8, TimestampConverter.ToText(client.Since));
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
-            json.WriteEndObject();
-        });
+        var list = new ClientList { Node = self.Value, Count = all.Length, Clients = [.. all.TakeLast(ClientsMax).Select(Describe)] };
+        return JsonAnswer.WriteAsync(context.Response, list, WiberJsonContext.Default.ClientList);
     }
+
+    private static Client.Api.ConnectedClient Describe(ConnectedClient client) => new()
+    {
+        Protocol = client.Protocol,
+        Address = client.Address?.ToString(),
+        Name = client.Name,
+        Token = client.Grant?.Name,
+        Role = client.Grant is { } grant ? TokenFile.NameOf(grant.Role) : null,
+        Since = client.Since,
+    };
 }

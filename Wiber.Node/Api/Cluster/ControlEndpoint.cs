@@ -1,8 +1,10 @@
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
+using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Cluster;
 
@@ -93,11 +95,6 @@ internal sealed class ControlEndpoint(NodeConfig nodeConfig, NodeSecurity securi
             });
         }
 
-        return JsonAnswer.WriteAsync(context.Response, json =>
-        {
-            json.WriteStartObject();
-            json.WriteString("node"u8, nodeConfig.Id);
-            json.WriteEndObject();
-        });
+        return JsonAnswer.WriteAsync(context.Response, new ControlResponse(nodeConfig.Id), InternalJsonContext.Default.ControlResponse);
     }
 }

@@ -1,3 +1,4 @@
+using Wiber.Client.Api;
 using Wiber.Client.Text;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
@@ -8,6 +9,7 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Cluster;
 
@@ -40,11 +42,6 @@ internal sealed class RewindEndpoint(
             logger.LogWarning("[{Node}] CLOCK: rewound timestamps by {Lead}", self, Quantity.RoughTime(aheadUs / 1_000));
         }
 
-        await JsonAnswer.WriteAsync(context.Response, json =>
-        {
-            json.WriteStartObject();
-            json.WriteNumber("rewoundUs"u8, aheadUs);
-            json.WriteEndObject();
-        });
+        await JsonAnswer.WriteAsync(context.Response, new RewindResponse(aheadUs), InternalJsonContext.Default.RewindResponse);
     }
 }

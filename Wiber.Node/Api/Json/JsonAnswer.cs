@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Globalization;
 using System.IO.Pipelines;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
@@ -14,6 +13,9 @@ namespace Wiber.Node.Api.Json;
 internal static class JsonAnswer
 {
     public const string ContentType = "application/json";
+
+    public static Task WriteAsync<T>(HttpResponse response, T document, JsonTypeInfo<T> type) =>
+        WriteAsync(response, json => JsonSerializer.Serialize(json, document, type));
 
     public static Task WriteAsync(HttpResponse response, Action<Utf8JsonWriter> write, string contentType = ContentType) =>
         WriteAsync(response, (json, _) => write(json), contentType);
@@ -73,13 +75,11 @@ internal static class JsonText
     public static readonly JsonWriterOptions Options = PayloadJson.Options;
 
     private const double UsPerMs = 1_000;
-    private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'";
 
     /// <summary>Microseconds since 1970 as RFC 3339 in UTC.</summary>
-    public static string Time(long timestampUs) =>
-        DateTime.UnixEpoch
-            .AddTicks(timestampUs * TimeSpan.TicksPerMicrosecond)
-            .ToString(TimeFormat, CultureInfo.InvariantCulture);
+    public static string Time(long timestampUs) => Client.Api.TimestampConverter.ToText(ToDate(timestampUs));
+
+    public static DateTimeOffset ToDate(long timestampUs) => DateTimeOffset.UnixEpoch.AddTicks(timestampUs * TimeSpan.TicksPerMicrosecond);
 
     /// <summary>Writes a time that may not be known.</summary>
     public static void WriteTime(Utf8JsonWriter json, ReadOnlySpan<byte> name, long? timestampUs)

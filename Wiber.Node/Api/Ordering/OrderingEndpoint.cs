@@ -1,4 +1,5 @@
-using System.Text.Json;
+using System.Text;
+using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
@@ -23,58 +24,44 @@ internal sealed class OrderingEndpoint(NodeId self, OrderedReads reads)
     {
         Query.AllowOnly(context.Request);
         ReorderStatus status = reads.Status;
-        IReadOnlyList<HeldMessage> next = reads.ListHeld(Caller.Of(context.Request), ListedMax);
-        return JsonAnswer.WriteAsync(context.Response, json =>
+        var document = new OrderingStatus
         {
-            json.WriteStartObject();
-            json.WriteString("node"u8, self.Value);
-            json.WriteNumber("readers"u8, status.Readers);
-            json.WriteNumber("held"u8, status.Held);
-            json.WriteNumber("heldMax"u8, status.HeldMax);
-            json.WriteNumber("utilization"u8, status.Utilization);
-            json.WriteNumber("heldBytes"u8, status.HeldBytes);
-            json.WriteNumber("deliverable"u8, status.Deliverable);
-            json.WriteNumber("delivered"u8, status.Delivered);
-            json.WriteNumber("reordered"u8, status.Reordered);
-            json.WriteNumber("late"u8, status.Late);
-            json.WriteNumber("averageAgeMs"u8, status.Held == 0 ? 0 : status.AgeSumUs / UsPerMs / status.Held);
-            json.WriteNumber("oldestAgeMs"u8, status.OldestAgeUs / UsPerMs);
-            WriteHeld(json, "next"u8, next);
-            json.WriteEndObject();
-        });
+            Node = self.Value,
+            Readers = status.Readers,
+            Held = status.Held,
+            HeldMax = status.HeldMax,
+            Utilization = status.Utilization,
+            HeldBytes = status.HeldBytes,
+            Deliverable = status.Deliverable,
+            Delivered = status.Delivered,
+            Reordered = status.Reordered,
+            Late = status.Late,
+            AverageAgeMs = status.Held == 0 ? 0 : status.AgeSumUs / UsPerMs / status.Held,
+            OldestAgeMs = status.OldestAgeUs / UsPerMs,
+            Next = [.. reads.ListHeld(Caller.Of(context.Request), ListedMax).Take(ListedMax).Select(Describe)],
+        };
+        return JsonAnswer.WriteAsync(context.Response, document, WiberJsonContext.Default.OrderingStatus);
     }
 
     public Task HandleForceAsync(HttpContext context)
     {
         Query.AllowOnly(context.Request, "topic");
         IReadOnlyList<HeldMessage> forced = reads.Force(Query.Text(context.Request, "topic"));
-        return JsonAnswer.WriteAsync(context.Response, json =>
-        {
-            json.WriteStartObject();
-            json.WriteString("node"u8, self.Value);
-            json.WriteNumber("forced"u8, forced.Count);
-            WriteHeld(json, "messages"u8, forced);
-            json.WriteEndObject();
-        });
+        var document = new ForcedMessages { Node = self.Value, Forced = forced.Count, Messages = [.. forced.Take(ListedMax).Select(Describe)] };
+        return JsonAnswer.WriteAsync(context.Response, document, WiberJsonContext.Default.ForcedMessages);
     }
 
-    private static void WriteHeld(Utf8JsonWriter json, ReadOnlySpan<byte> name, IReadOnlyList<HeldMessage> messages)
+    private static Client.Api.HeldMessage Describe(HeldMessage held)
     {
-        Span<byte> scratch = stackalloc byte[MessageId.BytesMax];
-        json.WriteStartArray(name);
-        foreach (HeldMessage held in messages.Take(ListedMax))
+        MessageView message = held.Message.Open();
+        return new()
         {
-            MessageView message = held.Message.Open();
-            json.WriteStartObject();
-            json.WriteString("topic"u8, held.Topic);
-            json.WriteNumber("partition"u8, held.Message.Partition);
-            json.WriteNumber("offset"u8, held.Message.Offset);
-            json.WriteString("id"u8, held.Message.Id(message, scratch));
-            json.WriteString("timestamp"u8, JsonText.Time(held.Message.TimestampUs));
-            json.WriteString("correctedTimestamp"u8, JsonText.Time(CorrectedTime.Of(held.Message, message).TimestampUs));
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
+            Topic = held.Topic,
+            Partition = held.Message.Partition,
+            Offset = held.Message.Offset,
+            Id = Encoding.UTF8.GetString(held.Message.Id(message, stackalloc byte[MessageId.BytesMax])),
+            Timestamp = JsonText.ToDate(held.Message.TimestampUs),
+            CorrectedTimestamp = JsonText.ToDate(CorrectedTime.Of(held.Message, message).TimestampUs),
+        };
     }
 }

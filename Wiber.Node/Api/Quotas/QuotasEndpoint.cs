@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
@@ -148,9 +149,7 @@ internal sealed class QuotasEndpoint(
         UnconfirmedNode[] unconfirmed = NodeTokens.Unconfirmed(
             peers.Select(peer => peer is { Problem: null, Usage: null } ? peer with { Problem = "runs an older release" } : peer));
         return context.Response.WriteAsJsonAsync(
-            new UsageDocument([.. rows], unconfirmed),
-            QuotasJsonContext.Default.UsageDocument,
-            cancellationToken: context.RequestAborted);
+            new UsageReport([.. rows], unconfirmed), UsageJsonContext.Default.UsageReport, cancellationToken: context.RequestAborted);
 
         LimitUsage Describe(string name, OwnedResource resource) => new()
         {
@@ -168,19 +167,8 @@ internal sealed class QuotasEndpoint(
     }
 }
 
-/// <summary>The body of <c>PATCH /v1/quotas/{name}</c>.</summary>
-/// <param name="Quotas">The quotas to change; null removes one.</param>
-/// <param name="Topics">The topics to transfer to the owner.</param>
-internal sealed record QuotaChange(Dictionary<string, long?>? Quotas, string?[]? Topics);
-
-/// <summary>The body of <c>POST /v1/quotas/{name}/release</c>.</summary>
-internal sealed record QuotaRelease(string?[]? Resources);
-
-internal sealed record UsageDocument(LimitUsage[] Usage, UnconfirmedNode[] Unconfirmed);
-
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow)]
 [JsonSerializable(typeof(QuotaChange))]
 [JsonSerializable(typeof(QuotaRelease))]
-[JsonSerializable(typeof(UsageDocument))]
 internal sealed partial class QuotasJsonContext : JsonSerializerContext;

@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
@@ -44,8 +43,7 @@ internal sealed class WaitEndpoint(
         {
             Cursors = reads.Cursors,
         };
-        await JsonAnswer.WriteAsync(
-            context.Response, json => JsonSerializer.Serialize(json, response, WaitJsonContext.Default.WaitResponse));
+        await JsonAnswer.WriteAsync(context.Response, response, WaitJsonContext.Default.WaitResponse);
     }
 
     /// <summary>Each read needs the same right as its fetch.</summary>

@@ -24,7 +24,6 @@ internal sealed class ScheduleJsonWriter(
     SkipWatch skipWatch, DelayedDelivery delays, Caller caller, Authenticator? authenticator = null)
 {
     private const int SchedulesPerFlush = 32;
-    private const int BlockedMax = 20;
     private const int PreviewRuns = 3;
 
     private static readonly JobStatus[] WorstFirst =
@@ -110,21 +109,17 @@ internal sealed class ScheduleJsonWriter(
         json.WriteEndObject();
     }
 
-    /// <summary>Writes a field of the leader's status. On a lagging follower, every schedule would be late.</summary>
-    public void WriteBlocked(Utf8JsonWriter json)
+    /// <summary>Only the leader lists them. On a lagging follower, every schedule would be late.</summary>
+    public (string Name, string Error)[] ListBlocked(int countMax)
     {
         StoredSchedule[] all = loop.Status.Role == Role.Leader
             ? broker.Schedules.FindBlocked(delays.Now, delays.SchedulesAhead, skipWatch.Skipping)
             : [];
-        if (all.Where(each => caller.May(ClientAction.DescribeTopic, each.Definition.Topic)).Take(BlockedMax).ToArray() is [_, ..] shown)
-        {
-            json.WriteStartArray("blockedSchedules"u8);
-            Array.ForEach(shown, schedule => json.WriteStringValue(schedule.Name));
-            json.WriteEndArray();
-            json.WriteStartObject("scheduleErrors"u8);
-            Array.ForEach(shown, schedule => json.WriteString(schedule.Name, FindError(schedule) ?? "its next run is more than a minute late"));
-            json.WriteEndObject();
-        }
+        return
+        [
+            .. all.Where(each => caller.May(ClientAction.DescribeTopic, each.Definition.Topic)).Take(countMax)
+                .Select(each => (each.Name, FindError(each) ?? "its next run is more than a minute late")),
+        ];
     }
 
     /// <summary>The state of a run's first job while that is unfinished, and then the worse of it and the whole run's.</summary>

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
@@ -40,7 +39,10 @@ internal sealed class TopicsEndpoint(
         Query.AllowOnly(context.Request, "consistency");
         await gate.PassReadAsync(context);
         await gate.RequireCompleteListAsync(context.RequestAborted);
-        await JsonAnswer.WriteAsync(context.Response, json => WriteAll(json, Caller.Of(context.Request)));
+        var caller = Caller.Of(context.Request);
+        TopicDescription[] topics = [.. broker.ListTopics()
+            .Where(each => caller.May(ClientAction.DescribeTopic, each.Name)).OrderBy(each => each.Name, StringComparer.Ordinal)];
+        await JsonAnswer.WriteAsync(context.Response, new TopicList { Topics = Describe(topics, caller) }, WiberJsonContext.Default.TopicList);
     }
 
     public async Task HandleOneAsync(HttpContext context)
@@ -109,104 +111,52 @@ internal sealed class TopicsEndpoint(
         + "\"keyHash\"?, \"deleteFinished\"?}, where ? marks an optional field");
 
     private Task RespondAsync(HttpContext context, TopicDescription topic) => JsonAnswer.WriteAsync(
-        context.Response, json => Write(json, topic, usage.Topics, FindHolds([topic], Caller.Of(context.Request))));
+        context.Response, Describe([topic], Caller.Of(context.Request))[0], WiberJsonContext.Default.TopicDescription);
 
-    private Dictionary<int, TopicHold> FindHolds(TopicDescription[] topics, Caller caller) =>
-        broker.FindHolds(topics, group => caller.May(ClientAction.DescribeGroup, group));
-
-    private void WriteAll(Utf8JsonWriter json, Caller caller)
+    private Client.Api.TopicDescription[] Describe(TopicDescription[] topics, Caller caller)
     {
-        TopicDescription[] topics = [.. broker.ListTopics().Where(each => caller.May(ClientAction.DescribeTopic, each.Name))];
-        Dictionary<int, TopicHold> holds = FindHolds(topics, caller);
+        Dictionary<int, TopicHold> holds = broker.FindHolds(topics, group => caller.May(ClientAction.DescribeGroup, group));
         IReadOnlyDictionary<int, SpaceUsage> spaces = usage.Topics;
-        json.WriteStartObject();
-        json.WriteStartArray("topics"u8);
-        foreach (TopicDescription topic in topics.OrderBy(each => each.Name, StringComparer.Ordinal))
-        {
-            Write(json, topic, spaces, holds);
-        }
-
-        json.WriteEndArray();
-        json.WriteEndObject();
+        return [.. topics.Select(topic => Describe(topic, spaces.GetValueOrDefault(topic.Number), holds.GetValueOrDefault(topic.Number)))];
     }
 
-    private static void WriteHold(Utf8JsonWriter json, TopicHold hold)
+    private Client.Api.TopicDescription Describe(TopicDescription topic, SpaceUsage space, TopicHold hold)
     {
-        if (hold.Group is not null)
+        TopicConfig config = topic.Config;
+        var kafkaConfigs = config.Kafka.All.Where(each => !Kafka.TopicSetting.IsNative(each.Name)).ToDictionary(each => each.Name, each => each.Value);
+        return new()
         {
-            json.WriteString("heldBy"u8, hold.Group);
-        }
-
-        if (hold.UnclaimedCount > 0)
-        {
-            json.WriteNumber("unclaimedCount"u8, hold.UnclaimedCount);
-        }
+            Topic = topic.Name,
+            Partitions = [.. topic.Partitions.Select(Describe)],
+            MessageCount = topic.Partitions.Sum(partition => partition.MessageCount),
+            Bytes = broker.CountBytes(topic.Number),
+            LiveBytes = space.LiveBytes,
+            DiskBytes = space.Bytes,
+            ReclaimableBytes = space.DeadBytes,
+            RetentionMs = config.RetentionMs,
+            RetentionBytes = config.RetentionBytes,
+            RetentionMessages = config.RetentionMessages,
+            MessageBytesMax = config.MessageBytesMax,
+            Acks = AcksText.Of(config.Acks),
+            CleanupPolicy = CompactionSettings.PolicyOf(config),
+            TombstoneRetentionMs = config.Compaction?.TombstoneRetentionMs,
+            CompactionLagMs = config.Compaction?.LagMs,
+            DeleteFinished = config.DeletesFinished,
+            HeldBy = config.DeletesFinished ? hold.Group : null,
+            UnclaimedCount = config.DeletesFinished ? hold.UnclaimedCount : 0,
+            KeyHash = config.KeyHash == KeyHashKind.Crc32C ? null : KeyHashText.Of(config.KeyHash),
+            KafkaConfigs = kafkaConfigs.Count == 0 ? null : kafkaConfigs,
+        };
     }
 
-    private void Write(
-        Utf8JsonWriter json, TopicDescription topic, IReadOnlyDictionary<int, SpaceUsage> spaces, Dictionary<int, TopicHold> holds)
+    private static Client.Api.PartitionDescription Describe(PartitionDescription partition) => new()
     {
-        json.WriteStartObject();
-        json.WriteString("topic"u8, topic.Name);
-        json.WriteStartArray("partitions"u8);
-        foreach (PartitionDescription partition in topic.Partitions)
-        {
-            json.WriteStartObject();
-            json.WriteNumber("partition"u8, partition.Partition);
-            json.WriteNumber("firstOffset"u8, partition.FirstOffset);
-            json.WriteNumber("endOffset"u8, partition.EndOffset);
-            if (partition.UnstableCount > 0)
-            {
-                json.WriteNumber("highWatermark"u8, partition.EndOffset + partition.UnstableCount);
-            }
-
-            json.WriteNumber("messageCount"u8, partition.MessageCount);
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-        json.WriteNumber("messageCount"u8, topic.Partitions.Sum(partition => partition.MessageCount));
-        json.WriteNumber("bytes"u8, broker.CountBytes(topic.Number));
-        SpaceUsage space = spaces.GetValueOrDefault(topic.Number);
-        json.WriteNumber("liveBytes"u8, space.LiveBytes);
-        json.WriteNumber("diskBytes"u8, space.Bytes);
-        json.WriteNumber("reclaimableBytes"u8, space.DeadBytes);
-        json.WriteNumber("retentionMs"u8, topic.Config.RetentionMs);
-        json.WriteNumber("retentionBytes"u8, topic.Config.RetentionBytes);
-        json.WriteNumber("retentionMessages"u8, topic.Config.RetentionMessages);
-        json.WriteNumber("messageBytesMax"u8, topic.Config.MessageBytesMax);
-        json.WriteString("acks"u8, AcksText.Of(topic.Config.Acks));
-        json.WriteString("cleanupPolicy"u8, CompactionSettings.PolicyOf(topic.Config));
-        if (topic.Config.Compaction is { } compaction)
-        {
-            json.WriteNumber("tombstoneRetentionMs"u8, compaction.TombstoneRetentionMs);
-            json.WriteNumber("compactionLagMs"u8, compaction.LagMs);
-        }
-
-        if (topic.Config.DeletesFinished)
-        {
-            json.WriteBoolean("deleteFinished"u8, true);
-            WriteHold(json, holds.GetValueOrDefault(topic.Number));
-        }
-
-        if (topic.Config.KeyHash != KeyHashKind.Crc32C)
-        {
-            json.WriteString("keyHash"u8, KeyHashText.Of(topic.Config.KeyHash));
-        }
-
-        if (topic.Config.Kafka.All.Where(each => !Kafka.TopicSetting.IsNative(each.Name)).ToArray() is [_, ..] configs)
-        {
-            json.WriteStartObject("kafkaConfigs"u8);
-            foreach ((string name, string value) in configs)
-            {
-                json.WriteString(name, value);
-            }
-
-            json.WriteEndObject();
-        }
-
-        json.WriteEndObject();
-    }
+        Partition = partition.Partition,
+        FirstOffset = partition.FirstOffset,
+        EndOffset = partition.EndOffset,
+        HighWatermark = partition.UnstableCount > 0 ? partition.EndOffset + partition.UnstableCount : null,
+        MessageCount = partition.MessageCount,
+    };
 }
 
 /// <summary>

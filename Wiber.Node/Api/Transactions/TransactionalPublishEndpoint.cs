@@ -150,12 +150,7 @@ internal sealed class TransactionalPublishEndpoint(
             });
         }
 
-        await JsonAnswer.WriteAsync(context.Response, json =>
-        {
-            json.WriteStartObject();
-            json.WriteString("producerId"u8, outcome.Producer.ProducerId.ToString(CultureInfo.InvariantCulture));
-            json.WriteNumber("epoch"u8, outcome.Producer.Epoch);
-            json.WriteEndObject();
-        });
+        var next = new TransactionEpoch(outcome.Producer.ProducerId.ToString(CultureInfo.InvariantCulture), outcome.Producer.Epoch);
+        await JsonAnswer.WriteAsync(context.Response, next, MirrorJsonContext.Default.TransactionEpoch);
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Diagnostics;
 using Wiber.Client.Processes;
@@ -106,19 +105,14 @@ internal static class StatusReducer
     private static MonitorState TakeMissing(MonitorState state, NodeStatus leader)
     {
         MonitorState next = state.With(leader.Node, node => node with { Missing = 0 });
-        if (leader.Peers is not { ValueKind: JsonValueKind.Array } peers)
+        foreach (PeerStatus peer in leader.ReadPeers())
         {
-            return next;
-        }
-
-        foreach (JsonElement peer in peers.EnumerateArray())
-        {
-            if (peer.TryGetProperty("id", out JsonElement id) && peer.TryGetProperty("matchIndex", out JsonElement match))
+            if (peer.MatchIndex is { } match)
             {
                 // A new leader reports 0 until it has probed the follower.
-                bool isKnown = match.GetInt64() > 0 || peer.TryGetProperty("lagBytes", out _);
-                long? missing = isKnown ? Math.Max(0, leader.CommitIndex - match.GetInt64()) : null;
-                next = next.With(id.GetString()!, node => node with { Missing = missing });
+                bool isKnown = match > 0 || peer.LagBytes is not null;
+                long? missing = isKnown ? Math.Max(0, leader.CommitIndex - match) : null;
+                next = next.With(peer.Id, node => node with { Missing = missing });
             }
         }
 

@@ -1,6 +1,6 @@
 using System.Globalization;
-using System.Text.Json.Nodes;
 using Confluent.Kafka;
+using Wiber.Client;
 using Wiber.Client.Api;
 
 namespace Wiber.Kafka.Publishing;
@@ -45,12 +45,8 @@ internal sealed class TransactionsEndpoint(KafkaConnection kafka) : IDisposable
         Task.WaitAll([.. sessions.Select(each => each.CloseAsync())], KafkaTimes.Change);
     }
 
-    private static Task WriteAsync(HttpContext context, TransactionSession session, int epoch)
-    {
-        context.Response.ContentType = "application/json";
-        var body = new JsonObject { ["producerId"] = session.ProducerId, ["epoch"] = epoch };
-        return context.Response.WriteAsync(body.ToJsonString(), context.RequestAborted);
-    }
+    private static Task WriteAsync(HttpContext context, TransactionSession session, int epoch) => context.Response.WriteAsJsonAsync(
+        new TransactionEpoch(session.ProducerId, epoch), MirrorJsonContext.Default.TransactionEpoch, cancellationToken: context.RequestAborted);
 
     private TransactionSession Open(string id)
     {

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
@@ -144,16 +143,8 @@ internal static class SeedsAnswer
     public static Task OutcomeUnknownAsync(HttpContext context, string? messageId)
     {
         context.Response.StatusCode = StatusCodes.Status504GatewayTimeout;
-        return JsonAnswer.WriteAsync(context.Response, json =>
-        {
-            WriteStart(json, Error, "outcome unknown: send again with the same msg_id");
-            if (messageId is not null)
-            {
-                json.WriteString("msg_id"u8, messageId);
-            }
-
-            json.WriteEndObject();
-        });
+        var error = new SeedsError(Error, "outcome unknown: send again with the same msg_id", messageId);
+        return JsonAnswer.WriteAsync(context.Response, error, SeedsJsonContext.Default.SeedsError);
     }
 
     /// <summary>A page of another machine wants something.</summary>
@@ -171,31 +162,14 @@ internal static class SeedsAnswer
             context.Response.Headers.Location = location;
         }
 
-        return JsonAnswer.WriteAsync(context.Response, json =>
-        {
-            json.WriteStartObject();
-            json.WriteString("status"u8, "redirect"u8);
-            json.WriteString("leader_url"u8, JsonText.BaseAddress(leader));
-            json.WriteString("reason"u8, "node_is_not_leader"u8);
-            json.WriteEndObject();
-        });
+        var redirect = new SeedsRedirect("redirect", JsonText.BaseAddress(leader), "node_is_not_leader");
+        return JsonAnswer.WriteAsync(context.Response, redirect, SeedsJsonContext.Default.SeedsRedirect);
     }
 
     private static Task WriteAsync(HttpContext context, int statusCode, string status, string reason)
     {
         context.Response.StatusCode = statusCode;
-        return JsonAnswer.WriteAsync(context.Response, json =>
-        {
-            WriteStart(json, status, reason);
-            json.WriteEndObject();
-        });
-    }
-
-    private static void WriteStart(Utf8JsonWriter json, string status, string reason)
-    {
-        json.WriteStartObject();
-        json.WriteString("status"u8, status);
-        json.WriteString("reason"u8, reason);
+        return JsonAnswer.WriteAsync(context.Response, new SeedsError(status, reason), SeedsJsonContext.Default.SeedsError);
     }
 }
 
@@ -214,6 +188,8 @@ internal static class SeedsTopic
 
     /// <summary>Microseconds since 1970 as seconds.</summary>
     public static double Seconds(long timestampUs) => timestampUs / UsPerSecond;
+
+    public static double? Seconds(long? us) => us / UsPerSecond;
 
     /// <summary>Seconds since 1970 as microseconds; nothing if that is not in the years 1 to 9999.</summary>
     public static long? Microseconds(double seconds)

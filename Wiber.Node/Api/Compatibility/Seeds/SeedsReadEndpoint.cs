@@ -150,7 +150,7 @@ internal static class SeedMessageWriter
         double leaderTs = SeedsTopic.Seconds(stored.TimestampUs);
         json.WriteStartObject();
         json.WriteNumber("seq"u8, SeedsTopic.Seq(stored.Offset));
-        WriteId(json, stored, message);
+        json.WriteString("msg_id"u8, stored.Id(message, stackalloc byte[MessageId.BytesMax]));
         WriteText(json, "sender"u8, message.Has(MessageFields.Sender), message.Sender);
         WriteText(json, "recipient"u8, message.Has(MessageFields.Recipient), message.Recipient);
         PayloadJson.Write(json, message);
@@ -163,36 +163,26 @@ internal static class SeedMessageWriter
         json.WriteEndObject();
     }
 
-    /// <summary><c>{"msg_id", "corrected_timestamp", "sender"}</c>.</summary>
-    public static void WriteDelivery(Utf8JsonWriter json, StoredMessage stored)
+    public static SeedsDelivery ToDelivery(StoredMessage stored)
     {
-        MessageView message = stored.Open();
-        json.WriteStartObject();
-        WriteId(json, stored, message);
-        WriteCorrected(json, stored, message);
-        json.WriteEndObject();
+        SeedsForcedMessage message = ToForced(stored);
+        return new SeedsDelivery(message.MsgId, message.CorrectedTimestamp, message.Sender);
     }
 
-    /// <summary><c>{"msg_id", "corrected_timestamp", "sender", "original_timestamp"}</c>.</summary>
-    public static void WriteSample(Utf8JsonWriter json, StoredMessage stored)
+    public static SeedsSample ToSample(StoredMessage stored)
     {
-        MessageView message = stored.Open();
-        json.WriteStartObject();
-        WriteId(json, stored, message);
-        WriteCorrected(json, stored, message);
-        json.WriteNumber("original_timestamp"u8, OriginalTs(stored, message));
-        json.WriteEndObject();
+        SeedsForcedMessage message = ToForced(stored);
+        return new SeedsSample(message.MsgId, message.CorrectedTimestamp, message.Sender, OriginalTs(stored, stored.Open()));
     }
 
-    /// <summary><c>{"msg_id", "corrected_timestamp", "sender", "recipient"}</c>.</summary>
-    public static void WriteForced(Utf8JsonWriter json, StoredMessage stored)
+    public static SeedsForcedMessage ToForced(StoredMessage stored)
     {
         MessageView message = stored.Open();
-        json.WriteStartObject();
-        WriteId(json, stored, message);
-        WriteCorrected(json, stored, message);
-        WriteText(json, "recipient"u8, message.Has(MessageFields.Recipient), message.Recipient);
-        json.WriteEndObject();
+        return new SeedsForcedMessage(
+            Encoding.UTF8.GetString(stored.Id(message, stackalloc byte[MessageId.BytesMax])),
+            CorrectedTs(stored, message),
+            message.Has(MessageFields.Sender) ? Encoding.UTF8.GetString(message.Sender) : null,
+            message.Has(MessageFields.Recipient) ? Encoding.UTF8.GetString(message.Recipient) : null);
     }
 
     /// <summary>The sender's time, or the leader's if the sender gave none.</summary>
@@ -202,18 +192,6 @@ internal static class SeedMessageWriter
     /// <summary>The sender's time, corrected by what it said of its clock; the leader's if it gave none.</summary>
     public static double CorrectedTs(StoredMessage stored, in MessageView message) =>
         SeedsTopic.Seconds(CorrectedTime.Of(stored, message).TimestampUs);
-
-    private static void WriteCorrected(Utf8JsonWriter json, StoredMessage stored, in MessageView message)
-    {
-        json.WriteNumber("corrected_timestamp"u8, CorrectedTs(stored, message));
-        WriteText(json, "sender"u8, message.Has(MessageFields.Sender), message.Sender);
-    }
-
-    private static void WriteId(Utf8JsonWriter json, StoredMessage stored, in MessageView message)
-    {
-        Span<byte> scratch = stackalloc byte[MessageId.BytesMax];
-        json.WriteString("msg_id"u8, stored.Id(message, scratch));
-    }
 
     /// <summary>A message that came by another API may have no sender or recipient.</summary>
     private static void WriteText(Utf8JsonWriter json, ReadOnlySpan<byte> name, bool isThere, ReadOnlySpan<byte> value)

@@ -1,133 +1,115 @@
-using System.Text.Json;
+using System.Text.Json.Serialization;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Clock;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
-using Wiber.Node.Replica;
+using static Wiber.Node.Api.Compatibility.Seeds.SeedsTopic;
 
 namespace Wiber.Node.Api.Compatibility.Seeds;
 
-/// <summary>The node's clock in the words of the seeds' API. Times and offsets are seconds; what is not known is null.</summary>
+/// <summary>Converts the status of a node's clock to the documents of the ds_messaging API.</summary>
 internal static class SeedsTimeDocument
 {
     private const double RatePerPpm = 1e-6;
 
-    /// <summary>
-    /// <c>{"synchronized", "clock_offset", "network_delay", "sync_accuracy", "drift_rate", "predicted_offset",
-    /// "offset_history_size", "last_sync_time", "sync_attempts", "successful_syncs", "success_rate", "peer_offsets",
-    /// "peer_delays"}</c>.
-    /// </summary>
-    public static void WriteSync(Utf8JsonWriter json, ReplicaLoop loop, NodeAddresses addresses, ClockStatus status)
+    public static SeedsSync ToSync(ClockStatus status, Membership membership, NodeAddresses addresses)
     {
-        json.WriteStartObject();
-        json.WriteBoolean("synchronized"u8, status.IsSynchronized);
-        WriteSeconds(json, "clock_offset"u8, status.OffsetUs);
-        WriteSeconds(json, "network_delay"u8, status.DelayUs);
-        WriteSeconds(json, "sync_accuracy"u8, status.BoundUs);
-        WriteRate(json, "drift_rate"u8, status.DriftPpm);
-        WriteSeconds(json, "predicted_offset"u8, status.PredictedOffsetUs);
-        json.WriteNumber("offset_history_size"u8, status.OffsetHistorySize);
-        WriteSeconds(json, "last_sync_time"u8, status.LastSyncUs);
-        json.WriteNumber("sync_attempts"u8, status.SyncAttempts);
-        json.WriteNumber("successful_syncs"u8, status.SuccessfulSyncs);
-        json.WriteNumber("success_rate"u8, status.SuccessRate);
-        WritePeers(json, "peer_offsets"u8, loop, addresses, status, peer => peer.OffsetUs);
-        WritePeers(json, "peer_delays"u8, loop, addresses, status, peer => peer.DelayUs);
-        json.WriteEndObject();
-    }
+        return new SeedsSync(
+            status.IsSynchronized,
+            ClockOffset: Seconds(status.OffsetUs),
+            NetworkDelay: Seconds(status.DelayUs),
+            SyncAccuracy: Seconds(status.BoundUs),
+            DriftRate: status.DriftPpm * RatePerPpm,
+            PredictedOffset: Seconds(status.PredictedOffsetUs),
+            status.OffsetHistorySize,
+            LastSyncTime: Seconds(status.LastSyncUs),
+            status.SyncAttempts,
+            status.SuccessfulSyncs,
+            status.SuccessRate,
+            PeerOffsets: ByUrl(peer => peer.OffsetUs),
+            PeerDelays: ByUrl(peer => peer.DelayUs));
 
-    /// <summary>
-    /// <c>{"current_skew", "drift_rate", "measurements", "mean_offset", "median_offset", "std_deviation", "min_offset",
-    /// "max_offset", "range", "acceptable", "last_analysis", "peer_statistics"}</c>, or <c>{"error"}</c> before the first
-    /// measurement.
-    /// </summary>
-    public static void WriteSkew(Utf8JsonWriter json, ClockStatus status)
-    {
-        json.WriteStartObject();
-        if (status.Skew is not { } skew)
+        Dictionary<string, double> ByUrl(Func<PeerClockStatus, long?> value)
         {
-            json.WriteString("error"u8, "No data available"u8);
-            json.WriteEndObject();
-            return;
-        }
-
-        WriteSkewStart(json, status, skew);
-        WriteSeconds(json, "mean_offset"u8, skew.MeanUs);
-        WriteSeconds(json, "median_offset"u8, skew.MedianUs);
-        WriteSeconds(json, "std_deviation"u8, skew.DeviationUs);
-        WriteSeconds(json, "min_offset"u8, skew.MinUs);
-        WriteSeconds(json, "max_offset"u8, skew.MaxUs);
-        WriteSeconds(json, "range"u8, skew.MaxUs - skew.MinUs);
-        json.WriteBoolean("acceptable"u8, status.IsInBound ?? false);
-        WriteSeconds(json, "last_analysis"u8, status.LastSyncUs);
-        WritePeerStatistics(json, status);
-        json.WriteEndObject();
-    }
-
-    /// <summary><c>{"current_skew", "drift_rate", "measurements"</c>, as the start of an object.</summary>
-    public static void WriteSkewStart(Utf8JsonWriter json, ClockStatus status, SkewStatistics skew)
-    {
-        WriteSeconds(json, "current_skew"u8, skew.CurrentUs);
-        WriteRate(json, "drift_rate"u8, status.DriftPpm);
-        json.WriteNumber("measurements"u8, skew.Count);
-    }
-
-    /// <summary>Writes microseconds as seconds.</summary>
-    public static void WriteSeconds(Utf8JsonWriter json, ReadOnlySpan<byte> name, double? us)
-    {
-        if (us is { } known)
-        {
-            json.WriteNumber(name, known / SeedsTopic.UsPerSecond);
-        }
-        else
-        {
-            json.WriteNull(name);
-        }
-    }
-
-    private static void WriteRate(Utf8JsonWriter json, ReadOnlySpan<byte> name, double? ppm)
-    {
-        if (ppm is { } known)
-        {
-            json.WriteNumber(name, known * RatePerPpm);
-        }
-        else
-        {
-            json.WriteNull(name);
-        }
-    }
-
-    private static void WritePeers(
-        Utf8JsonWriter json, ReadOnlySpan<byte> name, ReplicaLoop loop, NodeAddresses addresses, ClockStatus status,
-        Func<PeerClockStatus, long?> value)
-    {
-        json.WriteStartObject(name);
-        foreach (Member member in loop.Status.Membership.Members)
-        {
-            if (status.Peers.FirstOrDefault(peer => peer.Node == member.Id.Value) is { } peer && value(peer) is { } us)
+            var seconds = new Dictionary<string, double>();
+            foreach (Member member in membership.Members)
             {
-                json.WriteNumber(JsonText.BaseAddress(addresses.ClientUri(member)), us / SeedsTopic.UsPerSecond);
+                if (status.Peers.FirstOrDefault(peer => peer.Node == member.Id.Value) is { } peer && value(peer) is { } us)
+                {
+                    seconds[JsonText.BaseAddress(addresses.ClientUri(member))] = Seconds(us);
+                }
             }
-        }
 
-        json.WriteEndObject();
+            return seconds;
+        }
     }
 
-    /// <summary>Of each peer what was measured; of its history nothing is kept, and so nothing is said.</summary>
-    private static void WritePeerStatistics(Utf8JsonWriter json, ClockStatus status)
-    {
-        json.WriteStartObject("peer_statistics"u8);
-        foreach (PeerClockStatus peer in status.Peers)
-        {
-            json.WriteStartObject(peer.Node);
-            WriteSeconds(json, "current_offset"u8, peer.OffsetUs);
-            WriteRate(json, "drift_rate"u8, peer.DriftPpm);
-            json.WriteNull("measurements"u8);
-            json.WriteNull("mean_offset"u8);
-            json.WriteNull("std_deviation"u8);
-            json.WriteEndObject();
-        }
-
-        json.WriteEndObject();
-    }
+    public static SeedsSkew ToSkew(ClockStatus status, SkewStatistics skew) => new(
+        CurrentSkew: Seconds(skew.CurrentUs),
+        DriftRate: status.DriftPpm * RatePerPpm,
+        Measurements: skew.Count,
+        MeanOffset: skew.MeanUs / UsPerSecond,
+        MedianOffset: skew.MedianUs / UsPerSecond,
+        StdDeviation: skew.DeviationUs / UsPerSecond,
+        MinOffset: Seconds(skew.MinUs),
+        MaxOffset: Seconds(skew.MaxUs),
+        Range: Seconds(skew.MaxUs - skew.MinUs),
+        Acceptable: status.IsInBound ?? false,
+        LastAnalysis: Seconds(status.LastSyncUs),
+        status.Peers.ToDictionary(peer => peer.Node, peer => new SeedsPeerSkew(Seconds(peer.OffsetUs), peer.DriftPpm * RatePerPpm)));
 }
+
+internal sealed record SeedsTime(
+    double ServerReceiveTime, double SynchronizedTime, double LocalTime, string NodeId, bool IsSynchronized, double ClockOffset,
+    double? SyncAccuracy, double? LastSyncTime, double ServerSendTime);
+
+/// <summary>The analysis is a <see cref="SeedsSkew"/>, or a <see cref="SeedsNoSkew"/> before the first measurement.</summary>
+internal sealed record SeedsClock(
+    double CurrentTime, string NodeId, double Timestamp, SeedsSync TimeSynchronization, double SynchronizedTime, object ClockSkewAnalysis,
+    SeedsCorrections TimestampCorrection, SeedsBuffer MessageOrdering);
+
+internal sealed record SeedsSync(
+    bool Synchronized, double ClockOffset, double? NetworkDelay, double? SyncAccuracy, double? DriftRate, double PredictedOffset,
+    int OffsetHistorySize, double? LastSyncTime, long SyncAttempts, long SuccessfulSyncs, double SuccessRate,
+    Dictionary<string, double> PeerOffsets, Dictionary<string, double> PeerDelays);
+
+internal sealed record SeedsSkew(
+    double CurrentSkew, double? DriftRate, int Measurements, double MeanOffset, double MedianOffset, double StdDeviation, double MinOffset,
+    double MaxOffset, double Range, bool Acceptable, double? LastAnalysis, Dictionary<string, SeedsPeerSkew> PeerStatistics);
+
+internal sealed record SeedsNoSkew(string Error);
+
+/// <summary>The node keeps no history of a peer's clock, so the statistics are null.</summary>
+internal sealed record SeedsPeerSkew(
+    double? CurrentOffset, double? DriftRate, int? Measurements = null, double? MeanOffset = null, double? StdDeviation = null);
+
+internal sealed record SeedsCorrections(
+    long CorrectionsApplied, double AverageCorrectionMagnitude, double MaxCorrectionMagnitude, string CurrentMethod);
+
+internal sealed record SeedsSynced(string Status, string Message, SeedsSync SyncStatus);
+
+internal sealed record SeedsCorrected(
+    string Status, double OriginalTimestamp, double CorrectedTimestamp, SeedsCorrectionInfo CorrectionInfo, SeedsAccuracy EstimatedAccuracy);
+
+internal sealed record SeedsCorrectionInfo(double AppliedOffset, string Method, double Magnitude);
+
+internal sealed record SeedsNotice(
+    string Status, string Message, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] double? Timestamp = null);
+
+internal sealed record SeedsStats(string Status, SeedsStatistics Statistics);
+
+internal sealed record SeedsStatistics(
+    double Timestamp, string NodeId, SeedsSyncStats Synchronization,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] SeedsSkewStats? ClockSkew, SeedsCorrectionStats TimestampCorrection,
+    SeedsOrderingStats MessageOrdering);
+
+internal sealed record SeedsSyncStats(
+    bool IsSynchronized, double SuccessRate, long Attempts, long Successful, double CurrentOffset, double? Accuracy, int PeerCount);
+
+internal sealed record SeedsSkewStats(
+    double CurrentSkew, double? DriftRate, int Measurements, double StdDeviation, bool Acceptable, int RecommendedSyncInterval);
+
+internal sealed record SeedsCorrectionStats(long CorrectionsApplied, double AverageMagnitude, double MaxMagnitude, string Method);
+
+internal sealed record SeedsOrderingStats(
+    int BufferSize, double Utilization, long Reordered, long Delivered, double ReorderRate, double AverageAge);

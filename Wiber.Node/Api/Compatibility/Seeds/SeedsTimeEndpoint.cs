@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
@@ -10,6 +9,7 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Clock;
 using Wiber.Node.Peers;
 using Wiber.Node.Replica;
+using static Wiber.Node.Api.Compatibility.Seeds.SeedsTopic;
 
 namespace Wiber.Node.Api.Compatibility.Seeds;
 
@@ -29,51 +29,38 @@ internal sealed class SeedsTimeEndpoint(
     private static readonly (double DriftMax, int Seconds)[] SyncIntervals = [(1e-9, 300), (1e-7, 120), (1e-6, 60)];
 
     private const int SyncIntervalLeast = 30;
-    private const double RatePerPpm = 1e-6;
 
     public Task HandleTimeAsync(HttpContext context)
     {
         double received = Now;
         ClockStatus status = clocks.Status;
-        return JsonAnswer.WriteAsync(context.Response, json =>
-        {
-            json.WriteStartObject();
-            json.WriteNumber("server_receive_time"u8, received);
-            SeedsTimeDocument.WriteSeconds(json, "synchronized_time"u8, status.TimeUs);
-            SeedsTimeDocument.WriteSeconds(json, "local_time"u8, status.WallUs);
-            json.WriteString("node_id"u8, nodeConfig.Id);
-            json.WriteBoolean("is_synchronized"u8, status.IsSynchronized);
-            SeedsTimeDocument.WriteSeconds(json, "clock_offset"u8, status.OffsetUs);
-            SeedsTimeDocument.WriteSeconds(json, "sync_accuracy"u8, status.BoundUs);
-            SeedsTimeDocument.WriteSeconds(json, "last_sync_time"u8, status.LastSyncUs);
-
-            // As near to its sending as it can be.
-            json.WriteNumber("server_send_time"u8, Now);
-            json.WriteEndObject();
-        });
+        var time = new SeedsTime(
+            ServerReceiveTime: received,
+            SynchronizedTime: Seconds(status.TimeUs),
+            LocalTime: Seconds(status.WallUs),
+            nodeConfig.Id,
+            status.IsSynchronized,
+            ClockOffset: Seconds(status.OffsetUs),
+            SyncAccuracy: Seconds(status.BoundUs),
+            LastSyncTime: Seconds(status.LastSyncUs),
+            ServerSendTime: Now);
+        return JsonAnswer.WriteAsync(context.Response, time, SeedsJsonContext.Default.SeedsTime);
     }
 
     public Task HandleClockAsync(HttpContext context)
     {
         ClockStatus status = clocks.Status;
-        ReorderStatus reads = ordered.Status;
-        return JsonAnswer.WriteAsync(context.Response, json =>
-        {
-            json.WriteStartObject();
-            SeedsTimeDocument.WriteSeconds(json, "current_time"u8, status.WallUs);
-            json.WriteString("node_id"u8, nodeConfig.Id);
-            SeedsTimeDocument.WriteSeconds(json, "timestamp"u8, status.WallUs);
-            json.WritePropertyName("time_synchronization"u8);
-            SeedsTimeDocument.WriteSync(json, loop, addresses, status);
-            SeedsTimeDocument.WriteSeconds(json, "synchronized_time"u8, status.TimeUs);
-            json.WritePropertyName("clock_skew_analysis"u8);
-            SeedsTimeDocument.WriteSkew(json, status);
-            json.WriteStartObject("timestamp_correction"u8);
-            WriteCorrections(json, "average_correction_magnitude"u8, "max_correction_magnitude"u8, "current_method"u8);
-            json.WritePropertyName("message_ordering"u8);
-            SeedsOrderingEndpoint.WriteStatus(json, reads, []);
-            json.WriteEndObject();
-        });
+        (long count, double average, double max) = corrections.Values;
+        var clock = new SeedsClock(
+            CurrentTime: Seconds(status.WallUs),
+            nodeConfig.Id,
+            Timestamp: Seconds(status.WallUs),
+            SeedsTimeDocument.ToSync(status, loop.Status.Membership, addresses),
+            SynchronizedTime: Seconds(status.TimeUs),
+            status.Skew is { } skew ? SeedsTimeDocument.ToSkew(status, skew) : new SeedsNoSkew("No data available"),
+            new SeedsCorrections(count, average, max, Method),
+            SeedsOrderingEndpoint.ToBuffer(ordered.Status, []));
+        return JsonAnswer.WriteAsync(context.Response, clock, SeedsJsonContext.Default.SeedsClock);
     }
 
     public async Task HandleSyncAsync(HttpContext context)
@@ -81,17 +68,11 @@ internal sealed class SeedsTimeEndpoint(
         ClockStatus status = await clocks.SyncAsync(context.RequestAborted);
         bool isPartial = status.Peers.Count > 0 && !status.Peers.Any(peer => peer.IsReached);
         context.Response.StatusCode = isPartial ? StatusCodes.Status206PartialContent : StatusCodes.Status200OK;
-        await JsonAnswer.WriteAsync(context.Response, json =>
-        {
-            json.WriteStartObject();
-            json.WriteString("status"u8, isPartial ? "partial"u8 : "ok"u8);
-            json.WriteString("message"u8, isPartial
-                ? "Time synchronization completed with limited success"u8
-                : "Time synchronization completed"u8);
-            json.WritePropertyName("sync_status"u8);
-            SeedsTimeDocument.WriteSync(json, loop, addresses, status);
-            json.WriteEndObject();
-        });
+        SeedsSync sync = SeedsTimeDocument.ToSync(status, loop.Status.Membership, addresses);
+        SeedsSynced synced = isPartial
+            ? new("partial", "Time synchronization completed with limited success", sync)
+            : new("ok", "Time synchronization completed", sync);
+        await JsonAnswer.WriteAsync(context.Response, synced, SeedsJsonContext.Default.SeedsSynced);
     }
 
     /// <summary>
@@ -104,61 +85,41 @@ internal sealed class SeedsTimeEndpoint(
         double original;
         try
         {
-            original = await ReadTimestampAsync(context, SeedsTopic.Seconds(status.WallUs));
+            original = await ReadTimestampAsync(context, Seconds(status.WallUs));
         }
         catch (ProblemException exception) when (exception.Problem.Status == StatusCodes.Status400BadRequest)
         {
-            await RefuseAsync(context, exception.Problem.Detail);
+            context.Response.StatusCode = StatusCodes.Status400BadRequest;
+            await JsonAnswer.WriteAsync(context.Response, new SeedsNotice("error", exception.Problem.Detail), SeedsJsonContext.Default.SeedsNotice);
             return;
         }
 
-        double offset = SeedsTopic.Seconds(status.OffsetUs);
+        double offset = Seconds(status.OffsetUs);
         double corrected = original + offset;
         corrections.Add(Math.Abs(offset));
-        await JsonAnswer.WriteAsync(context.Response, json =>
-        {
-            json.WriteStartObject();
-            json.WriteString("status"u8, "ok"u8);
-            json.WriteNumber("original_timestamp"u8, original);
-            json.WriteNumber("corrected_timestamp"u8, corrected);
-            json.WriteStartObject("correction_info"u8);
-            json.WriteNumber("applied_offset"u8, offset);
-            json.WriteString("method"u8, Method);
-            json.WriteNumber("magnitude"u8, Math.Abs(offset));
-            json.WriteEndObject();
-            WriteAccuracy(json, SeedsTopic.Microseconds(corrected), status.BoundUs);
-            json.WriteEndObject();
-        });
+        long? correctedUs = Microseconds(corrected);
+        var accuracy = new SeedsAccuracy(Seconds(status.BoundUs), Seconds(correctedUs - status.BoundUs), Seconds(correctedUs + status.BoundUs));
+        var result = new SeedsCorrected("ok", original, corrected, new SeedsCorrectionInfo(offset, Method, Math.Abs(offset)), accuracy);
+        await JsonAnswer.WriteAsync(context.Response, result, SeedsJsonContext.Default.SeedsCorrected);
     }
 
     public Task HandleStatsAsync(HttpContext context)
     {
         ClockStatus status = clocks.Status;
         ReorderStatus reads = ordered.Status;
-        return JsonAnswer.WriteAsync(context.Response, json =>
-        {
-            json.WriteStartObject();
-            json.WriteString("status"u8, "ok"u8);
-            json.WriteStartObject("statistics"u8);
-            SeedsTimeDocument.WriteSeconds(json, "timestamp"u8, status.TimeUs);
-            json.WriteString("node_id"u8, nodeConfig.Id);
-            WriteSynchronization(json, status);
-            if (status.Skew is { } skew)
-            {
-                json.WriteStartObject("clock_skew"u8);
-                SeedsTimeDocument.WriteSkewStart(json, status, skew);
-                SeedsTimeDocument.WriteSeconds(json, "std_deviation"u8, skew.DeviationUs);
-                json.WriteBoolean("acceptable"u8, status.IsInBound ?? false);
-                json.WriteNumber("recommended_sync_interval"u8, RecommendInterval(status.DriftPpm));
-                json.WriteEndObject();
-            }
-
-            json.WriteStartObject("timestamp_correction"u8);
-            WriteCorrections(json, "average_magnitude"u8, "max_magnitude"u8, "method"u8);
-            WriteOrdering(json, reads);
-            json.WriteEndObject();
-            json.WriteEndObject();
-        });
+        (long count, double average, double max) = corrections.Values;
+        var statistics = new SeedsStatistics(
+            Seconds(status.TimeUs),
+            nodeConfig.Id,
+            new SeedsSyncStats(
+                status.IsSynchronized, status.SuccessRate, status.SyncAttempts, status.SuccessfulSyncs, Seconds(status.OffsetUs),
+                Seconds(status.BoundUs), status.Peers.Count),
+            status.Skew is { } skew ? Summarize(SeedsTimeDocument.ToSkew(status, skew)) : null,
+            new SeedsCorrectionStats(count, average, max, Method),
+            new SeedsOrderingStats(
+                reads.Held, reads.Utilization, reads.Reordered, reads.Delivered, SeedsOrderingEndpoint.ReorderRate(reads),
+                SeedsOrderingEndpoint.AverageAge(reads)));
+        return JsonAnswer.WriteAsync(context.Response, new SeedsStats("ok", statistics), SeedsJsonContext.Default.SeedsStats);
     }
 
     /// <summary>The counts of corrections and of ordered reads begin anew.</summary>
@@ -166,21 +127,17 @@ internal sealed class SeedsTimeEndpoint(
     {
         corrections.Reset();
         ordered.ResetCounts();
-        return JsonAnswer.WriteAsync(context.Response, json =>
-        {
-            json.WriteStartObject();
-            json.WriteString("status"u8, "ok"u8);
-            json.WriteString("message"u8, "Reset 2 statistics modules"u8);
-            json.WriteNumber("timestamp"u8, Now);
-            json.WriteEndObject();
-        });
+        return JsonAnswer.WriteAsync(
+            context.Response, new SeedsNotice("ok", "Reset 2 statistics modules", Now), SeedsJsonContext.Default.SeedsNotice);
     }
 
-    private double Now => SeedsTopic.Seconds(clocks.Clock.Read().TimeUs);
+    private double Now => Seconds(clocks.Clock.Read().TimeUs);
 
-    private static int RecommendInterval(double? driftPpm)
+    private static SeedsSkewStats Summarize(SeedsSkew skew) => new(
+        skew.CurrentSkew, skew.DriftRate, skew.Measurements, skew.StdDeviation, skew.Acceptable, RecommendInterval(Math.Abs(skew.DriftRate ?? 0)));
+
+    private static int RecommendInterval(double drift)
     {
-        double drift = Math.Abs(driftPpm ?? 0) * RatePerPpm;
         foreach ((double driftMax, int seconds) in SyncIntervals)
         {
             if (drift < driftMax)
@@ -190,63 +147,6 @@ internal sealed class SeedsTimeEndpoint(
         }
 
         return SyncIntervalLeast;
-    }
-
-    private static void WriteAccuracy(Utf8JsonWriter json, long? correctedUs, long? boundUs)
-    {
-        json.WriteStartObject("estimated_accuracy"u8);
-        SeedsTimeDocument.WriteSeconds(json, "confidence_interval"u8, boundUs);
-        SeedsTimeDocument.WriteSeconds(json, "lower_bound"u8, correctedUs - boundUs);
-        SeedsTimeDocument.WriteSeconds(json, "upper_bound"u8, correctedUs + boundUs);
-        json.WriteEndObject();
-    }
-
-    private static Task RefuseAsync(HttpContext context, string message)
-    {
-        context.Response.StatusCode = StatusCodes.Status400BadRequest;
-        return JsonAnswer.WriteAsync(context.Response, json =>
-        {
-            json.WriteStartObject();
-            json.WriteString("status"u8, "error"u8);
-            json.WriteString("message"u8, message);
-            json.WriteEndObject();
-        });
-    }
-
-    private static void WriteSynchronization(Utf8JsonWriter json, ClockStatus status)
-    {
-        json.WriteStartObject("synchronization"u8);
-        json.WriteBoolean("is_synchronized"u8, status.IsSynchronized);
-        json.WriteNumber("success_rate"u8, status.SuccessRate);
-        json.WriteNumber("attempts"u8, status.SyncAttempts);
-        json.WriteNumber("successful"u8, status.SuccessfulSyncs);
-        SeedsTimeDocument.WriteSeconds(json, "current_offset"u8, status.OffsetUs);
-        SeedsTimeDocument.WriteSeconds(json, "accuracy"u8, status.BoundUs);
-        json.WriteNumber("peer_count"u8, status.Peers.Count);
-        json.WriteEndObject();
-    }
-
-    private static void WriteOrdering(Utf8JsonWriter json, ReorderStatus reads)
-    {
-        json.WriteStartObject("message_ordering"u8);
-        json.WriteNumber("buffer_size"u8, reads.Held);
-        json.WriteNumber("utilization"u8, reads.Utilization);
-        json.WriteNumber("reordered"u8, reads.Reordered);
-        json.WriteNumber("delivered"u8, reads.Delivered);
-        json.WriteNumber("reorder_rate"u8, SeedsOrderingEndpoint.ReorderRate(reads));
-        json.WriteNumber("average_age"u8, SeedsOrderingEndpoint.AverageAge(reads));
-        json.WriteEndObject();
-    }
-
-    private void WriteCorrections(
-        Utf8JsonWriter json, ReadOnlySpan<byte> average, ReadOnlySpan<byte> max, ReadOnlySpan<byte> method)
-    {
-        (long count, double averageSeconds, double maxSeconds) = corrections.Values;
-        json.WriteNumber("corrections_applied"u8, count);
-        json.WriteNumber(average, averageSeconds);
-        json.WriteNumber(max, maxSeconds);
-        json.WriteString(method, Method);
-        json.WriteEndObject();
     }
 
     private async Task<double> ReadTimestampAsync(HttpContext context, double wallSeconds)

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Text.Json;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
@@ -21,6 +20,9 @@ internal sealed class SendEndpoint(
 {
     private const int BodyBytesMax = 1024 * 1024;
     private const string JsonContentType = "application/json";
+
+    /// <summary>Senders of this API do not report their clocks, so no offset is applied.</summary>
+    private static readonly SeedsCorrection NoCorrection = new(AppliedOffset: 0, "hybrid", Magnitude: 0, new SeedsAccuracy(0, 0, 0));
 
     public Task HandleSendAsync(HttpContext context) =>
         HandleAsync(context, SeedMessageReader.ReadSent, hasTimes: true);
@@ -48,20 +50,16 @@ internal sealed class SendEndpoint(
         PublishProblems.RequireStored([outcome]);
         latency.Add(started);
         MessageOutcome place = outcome[0];
-        (double Original, double Corrected)? times = hasTimes ? FindTimes(message, outcome, place) : null;
-        await JsonAnswer.WriteAsync(context.Response, json =>
+        long seq = SeedsTopic.Seq(place.Offset);
+        if (!hasTimes)
         {
-            json.WriteStartObject();
-            json.WriteString("status"u8, "ok"u8);
-            json.WriteNumber("seq"u8, SeedsTopic.Seq(place.Offset));
-            json.WriteString("msg_id"u8, id);
-            if (hasTimes)
-            {
-                WriteTimes(json, times);
-            }
+            await JsonAnswer.WriteAsync(context.Response, new SeedsReplicated("ok", seq, id), SeedsJsonContext.Default.SeedsReplicated);
+            return;
+        }
 
-            json.WriteEndObject();
-        });
+        (double Original, double Corrected)? times = FindTimes(message, outcome, place);
+        var sent = new SeedsSent("ok", seq, id, times?.Corrected, times?.Original, NoCorrection);
+        await JsonAnswer.WriteAsync(context.Response, sent, SeedsJsonContext.Default.SeedsSent);
     }
 
     private async Task<PublishResult> StoreAsync(Caller caller, SeedMessage message, string id)
@@ -92,34 +90,6 @@ internal sealed class SendEndpoint(
         return broker.FindOriginal(SeedsTopic.Name, place.Partition, place.Offset) is { } found
             ? (SeedMessageWriter.OriginalTs(found, found.Open()), SeedMessageWriter.CorrectedTs(found, found.Open()))
             : null;
-    }
-
-    /// <summary>
-    /// Senders of this API say nothing of their clocks, and theirs were never measured: no offset is applied and none is claimed.
-    /// </summary>
-    private static void WriteTimes(Utf8JsonWriter json, (double Original, double Corrected)? times)
-    {
-        if (times is { } known)
-        {
-            json.WriteNumber("corrected_ts"u8, known.Corrected);
-            json.WriteNumber("original_ts"u8, known.Original);
-        }
-        else
-        {
-            json.WriteNull("corrected_ts"u8);
-            json.WriteNull("original_ts"u8);
-        }
-
-        json.WriteStartObject("correction"u8);
-        json.WriteNumber("applied_offset"u8, 0.0);
-        json.WriteString("method"u8, "hybrid"u8);
-        json.WriteNumber("magnitude"u8, 0.0);
-        json.WriteStartObject("accuracy"u8);
-        json.WriteNumber("confidence_interval"u8, 0.0);
-        json.WriteNumber("lower_bound"u8, 0.0);
-        json.WriteNumber("upper_bound"u8, 0.0);
-        json.WriteEndObject();
-        json.WriteEndObject();
     }
 }
 

@@ -19,8 +19,7 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
     // Made by the client from the answers of several nodes.
     private static readonly Type[] ClientOnly = [typeof(ClusterStatus), typeof(ClusterNodeStatus), typeof(CatchUpStatus)];
 
-    // What the client library has no property for: it reads the first as raw JSON, ignores the second, and reads or writes the
-    // others by hand or with an internal type.
+    // What the client library has no property for: it reads or writes them by hand or with an internal type.
     private static readonly string[] WithoutType =
     [
         "PeerStatus", "ProducerEpoch", "ControlResponse", nameof(OutgoingMessage), nameof(MessageHeader), nameof(PublishSummary),
@@ -32,7 +31,6 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
     // What nodes send and the client library does not read.
     private static readonly Dictionary<string, string[]> NodeOnly = new()
     {
-        [nameof(NodeStatus)] = ["awaitsSnapshot"],
         [nameof(BatchPublishAnswer)] = ["offsets", "partitions"],
         [nameof(Wiber.Client.Api.Problem)] = ["results"],
     };

@@ -1,0 +1,38 @@
+using System.Text.Json.Serialization;
+
+namespace Wiber.Client.Api;
+
+/// <summary>An item of <see cref="NodeStatus.Peers"/>. Only a leader reports the progress of a peer.</summary>
+internal sealed record PeerStatus(
+    string Id, string? Url, bool Connected, string? Problem, long? MatchIndex, long? LagBytes, long? SnapshotBytesSent, long? SnapshotBytes);
+
+/// <summary>The response to a request that stops or restarts a node.</summary>
+internal sealed record ControlResponse(string Node);
+
+/// <summary>The response to <c>POST /v1/time/rewind</c>.</summary>
+internal sealed record RewindResponse(long RewoundUs);
+
+/// <summary>The body of <c>PATCH /v1/quotas/{name}</c>.</summary>
+/// <param name="Quotas">The quotas to change; null removes one.</param>
+/// <param name="Topics">The topics to transfer to the owner.</param>
+internal sealed record QuotaChange(Dictionary<string, long?>? Quotas, string?[]? Topics);
+
+/// <summary>The body of <c>POST /v1/quotas/{name}/release</c>.</summary>
+internal sealed record QuotaRelease(string?[]? Resources);
+
+/// <summary>Serializes the documents of the API that have no public type.</summary>
+[JsonSourceGenerationOptions(
+    GenerationMode = JsonSourceGenerationMode.Metadata,
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(PeerStatus[]))]
+[JsonSerializable(typeof(ControlResponse))]
+[JsonSerializable(typeof(RewindResponse))]
+[JsonSerializable(typeof(QuotaChange))]
+[JsonSerializable(typeof(QuotaRelease))]
+internal sealed partial class InternalJsonContext : JsonSerializerContext;
+
+/// <summary>Writes nulls, because a resource without a quota has <c>"max": null</c>.</summary>
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+[JsonSerializable(typeof(UsageReport))]
+internal sealed partial class UsageJsonContext : JsonSerializerContext;
