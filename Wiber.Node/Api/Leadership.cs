@@ -1,3 +1,4 @@
+using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -9,8 +10,9 @@ namespace Wiber.Node.Api;
 /// <summary>Who leads, and what a client is told whose request only the leader can answer.</summary>
 /// <param name="loop">Knows who leads.</param>
 /// <param name="addresses">Where clients reach it.</param>
+/// <param name="version">Holds a request that has waited for the first election.</param>
 /// <param name="waitMsMax">How long an election should take at most.</param>
-internal sealed class Leadership(ReplicaLoop loop, NodeAddresses addresses, int waitMsMax)
+internal sealed class Leadership(ReplicaLoop loop, NodeAddresses addresses, VersionGate version, int waitMsMax)
 {
     /// <summary>Where clients reach a member, or nothing if this node does not know it.</summary>
     public Uri? ClientUri(NodeId? id) =>
@@ -50,6 +52,7 @@ internal sealed class Leadership(ReplicaLoop loop, NodeAddresses addresses, int 
         {
             var patience = TimeSpan.FromMilliseconds(Math.Min(waitMs, (ulong)waitMsMax));
             await Task.WhenAny(loop.LeaderKnown, Task.Delay(patience, aborted));
+            await version.WaitAsync(aborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -44,7 +44,7 @@ internal sealed class HttpPeers(
         Send(client.GetDiskAsync(addresses.PeerUri(member), stopping), disk => onEnd(disk?.Node == member.Id.Value ? disk : null));
 
     public void PollDigests(Member member, PeerDigestsRequest request, Action<PeerDigests?> onEnd) =>
-        Send(client.GetDigestsAsync(addresses.PeerUri(member), member.Id, request, stopping), onEnd);
+        Send(client.GetDigestsAsync(addresses.PeerUri(member), request, stopping), onEnd);
 
     public void MeasureClock(Member member, bool hasWallJumped, Action<(ClockExchange Sample, ClockAnnouncement Announcement)?> onEnd) =>
         Send(_clocks.MeasureAsync(member, hasWallJumped, stopping), onEnd);
@@ -53,12 +53,6 @@ internal sealed class HttpPeers(
 
     public ArchivePage? FetchArchive(NodeId peer, CopyRequest request, ReplicaStatus status)
     {
-        // A build without an archive can lead only a cluster that has never archived anything.
-        if (network.PredatesArchive(peer))
-        {
-            return peer == status.Leader ? new ArchivePage([], null, request.Through) : null;
-        }
-
         if (addresses.Of(peer.Value, status.Membership.Find(peer)) is not [var address, ..])
         {
             return null;

@@ -1,14 +1,13 @@
 namespace Wiber.Node.Broker;
 
 /// <summary>
-/// Versions of what may be in the log. A cluster begins with the first one, so that nodes of release 0.1.0 can belong to it. The
-/// leader raises it with <c>RaiseVersion</c> once every member has said that it knows more, and it never goes back: from
-/// that entry on an older build can neither apply the log nor take over the state. To check for a capability, use
-/// <see cref="ClusterFeature"/> instead of comparing versions.
+/// Versions of what may be in the log. A node applies the entries of every version, and proposes only those of <see cref="Baseline"/>
+/// and later. The leader raises the version with <c>RaiseVersion</c>, and it never goes back: from that entry on, an older build can
+/// neither apply the log nor install the state. To check for a capability, use <see cref="ClusterFeature"/> instead of comparing versions.
 /// </summary>
 internal static class ClusterVersion
 {
-    /// <summary>That of release 0.1.0.</summary>
+    /// <summary>That of release 0.1.0, and of every log before its first <c>RaiseVersion</c>.</summary>
     public const int First = 1;
 
     /// <summary>The version that introduced Kafka clients, among other features.</summary>
@@ -37,6 +36,9 @@ internal static class ClusterVersion
 
     /// <summary>The version that introduced the reason for a missed deadline, among other features.</summary>
     public const int DeadlineReasons = 10;
+
+    /// <summary>That of release 0.8.0. Below it, a leader proposes nothing but <c>RaiseVersion</c>.</summary>
+    public const int Baseline = JobConditions;
 
     /// <summary>The newest that this build knows.</summary>
     public const int Newest = DeadlineReasons;

@@ -176,15 +176,11 @@ internal sealed class ClockDiscipline
         if (_clock.Setting is { } setting
             && _calendar.Decide(nowUs, view, setting.Line, _clock.SteppedUs, _peers.Values, _reference?.At(nowUs, _clock.Drift)) is { } stepUs)
         {
-            if (_clock.MayStep())
-            {
-                long? leaderUs = _verdict.State == ClockState.Following ? FindBestPeer()?.SteppedUs : null;
-                long logUs = view.Latest.Us - nowUs - setting.Line.OffsetUs(nowUs);
-                long steppedUs = _steps.Decide(_clock.SteppedUs, stepUs, leaderUs, logUs, _calendar.ConfirmedUs);
-                _clock.SteppedUs = _verdict.State == ClockState.Leading ? steppedUs : LimitToLeader(steppedUs, nowUs, setting);
-                _awaitsLeaderStep = _clock.SteppedUs != steppedUs;
-            }
-
+            long? leaderUs = _verdict.State == ClockState.Following ? FindBestPeer()?.SteppedUs : null;
+            long logUs = view.Latest.Us - nowUs - setting.Line.OffsetUs(nowUs);
+            long steppedUs = _steps.Decide(_clock.SteppedUs, stepUs, leaderUs, logUs, _calendar.ConfirmedUs);
+            _clock.SteppedUs = _verdict.State == ClockState.Leading ? steppedUs : LimitToLeader(steppedUs, nowUs, setting);
+            _awaitsLeaderStep = _clock.SteppedUs != steppedUs;
             _clock.SetCalendarStep(stepUs, _awaitsLeaderStep);
         }
     }

@@ -84,7 +84,7 @@ internal sealed record ClockAnnouncement
     /// <summary>Whether it is that leader: then its clock is cluster time.</summary>
     public bool IsLeading { get; init; }
 
-    /// <summary>See <see cref="SynchronizedClock.SteppedUs"/>. Release 0.5.0 and earlier send none, and follow only the line.</summary>
+    /// <summary>See <see cref="SynchronizedClock.SteppedUs"/>.</summary>
     public long SteppedUs { get; init; }
 
     /// <summary>Cluster time without the gaps that the node still waits for; 0 if unknown.</summary>

@@ -42,9 +42,6 @@ internal sealed class SynchronizedClock(IClockSource source, DriftLimit drift)
 
     public DriftLimit Drift => drift;
 
-    /// <summary>False while an older release can lead. Its timestamps would look expired to a node that has stepped.</summary>
-    public Func<bool> MayStep { get; init; } = () => true;
-
     /// <summary>Calendar time minus this clock; null until <see cref="CalendarRule"/> has decided.</summary>
     public long? CalendarStepUs => LineToCalendarUs - SteppedUs;
 
@@ -52,9 +49,8 @@ internal sealed class SynchronizedClock(IClockSource source, DriftLimit drift)
 
     public ClockReading Read() => Setting is { } setting ? Read(setting, SteppedUs) : new ClockReading(source.WallUs, null);
 
-    /// <param name="followsSteps">False while an older release can become the leader, which delivers by cluster time.</param>
-    public CalendarReading ReadCalendar(bool followsSteps = true) => LineToCalendarUs is { } stepUs
-        ? new CalendarReading(new CalendarTime(Read(Setting!, followsSteps ? stepUs : 0).TimeUs), IsAgreed: true)
+    public CalendarReading ReadCalendar() => LineToCalendarUs is { } stepUs
+        ? new CalendarReading(new CalendarTime(Read(Setting!, stepUs).TimeUs), IsAgreed: true)
         : new CalendarReading(new CalendarTime(source.WallUs), IsAgreed: false);
 
     /// <inheritdoc cref="StepHistory.FindDate"/>

@@ -1,4 +1,5 @@
 using Wiber.Node.Api;
+using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Tokens;
@@ -10,6 +11,7 @@ namespace Wiber.Node.Host;
 /// <summary>Decides whether this node can serve a client: it authenticates tokens, and detects that the node's state is stale.</summary>
 internal sealed class AccessServices : IAsyncDisposable
 {
+    private readonly VersionGate _version;
     private readonly Leadership _leadership;
     private readonly ReadGate _gate;
     private readonly StallWatch _stall;
@@ -18,7 +20,8 @@ internal sealed class AccessServices : IAsyncDisposable
     public AccessServices(DaemonParts parts, NodeData data, ReplicaHost replica, NodeAddresses addresses, PeerClient client)
     {
         int electionMs = parts.Settings.Cluster.Raft.ElectionTimeoutMsMax;
-        _leadership = new Leadership(replica.Loop, addresses, electionMs);
+        _version = new VersionGate(() => VersionGate.IsRaising(data.Broker, replica.Loop));
+        _leadership = new Leadership(replica.Loop, addresses, _version, electionMs);
         _gate = new ReadGate(replica.Loop, _leadership, replica.Applier, data.Broker, parts.Stopping);
         _stall = new StallWatch(replica.GetStatus, () => replica.AppliedIndex, electionMs);
         _peers = new TokenPeers(data.Self, replica.Loop, addresses, client);
@@ -34,7 +37,7 @@ internal sealed class AccessServices : IAsyncDisposable
 
     public void Export(IServiceCollection services)
     {
-        services.AddSingleton(_leadership).AddSingleton(_gate).AddSingleton(_stall).AddSingleton(_peers);
+        services.AddSingleton(_version).AddSingleton(_leadership).AddSingleton(_gate).AddSingleton(_stall).AddSingleton(_peers);
         if (Tokens is not null)
         {
             services.AddSingleton(Tokens);

@@ -1,6 +1,5 @@
 using Wiber.Client.Configuration;
 using Wiber.Client.Services;
-using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Tokens;
@@ -41,7 +40,7 @@ internal sealed class DaemonNode : IAsyncDisposable
     {
         (_parts, _data, ILogger logger) = (parts, data, parts.Logger);
         _clock = new SkewedClock(parts.Clock);
-        var clocks = new NodeClocks(_clock, Cluster.Clock.DriftPpmMax, data.Broker);
+        var clocks = new NodeClocks(_clock, Cluster.Clock.DriftPpmMax);
         var addresses = new NodeAddresses(Cluster, () => parts.Settings.Nodes);
         (_network, _client) = Connect(addresses, clocks.Clock);
         var roles = new RoleLog(addresses, data.Self, _network.Contacts, logger);
@@ -182,7 +181,6 @@ internal sealed class DaemonNode : IAsyncDisposable
         services.AddSingleton(_data.Broker).AddSingleton<IReplicaHost>(_replica).AddSingleton(Loop).AddSingleton(_replica.Applier);
         services.AddSingleton(_peers.Addresses).AddSingleton(_network).AddSingleton(_client).AddSingleton(_network.Traffic.Messages);
         services.AddSingleton(_clock);
-        services.AddSingleton(new VersionGate(() => VersionGate.IsRaising(_data.Broker, Loop, _network), _runtime.Replication.VersionSignal));
         services.AddSingleton(new PeerEndpoint(Cluster.Name, PeerProtocol.Group, _data.Self, _network, Loop, _parts.Logger));
         services.AddSingleton(
             new IdentityEndpoint(Cluster, _data.Self, _peers.Addresses, Loop, _network, _data.State.RestoredTo, _runtime.Health.Health.IsDataMissing));

@@ -6,8 +6,7 @@ namespace Wiber.Node.Peers;
 
 /// <summary>
 /// The second connection of a <see cref="PeerLink"/>, for small messages that must not wait behind entries, neither in a socket
-/// buffer nor during a TCP retransmission. It lives as long as the main connection. The link works without it, as it must with
-/// peers of earlier releases.
+/// buffer nor during a TCP retransmission. It lives as long as the main connection. The link works without it.
 /// </summary>
 internal sealed class ControlStream : IAsyncDisposable
 {
@@ -71,7 +70,7 @@ internal sealed class ControlStream : IAsyncDisposable
                 return;
             }
 
-            if (_link.FindInbound() is { AcceptsControl: true })
+            if (_link.HasInbound())
             {
                 await StreamAsync(http, target);
             }

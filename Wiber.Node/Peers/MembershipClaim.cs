@@ -19,7 +19,7 @@ internal sealed record MembershipClaim(string Cluster, NodeId Id, LogIndex Index
         ? null
         : new(cluster, self, own.Index, own.Membership.Find(self) is { } member && Admits(member.Role == MemberRole.Voter, isCommitted));
 
-    /// <summary>Derives <see cref="WasAdmitted"/> from an identity, which older releases report too.</summary>
+    /// <summary>Derives <see cref="WasAdmitted"/> from an identity.</summary>
     public static bool ShowsAdmission(PeerIdentity node) => node.Members.Any(member => member.Id == node.Node && member.Disk == node.Disk
         && Admits(member.Role == RoleText.Of(MemberRole.Voter), node.IsMembershipCommitted));
 

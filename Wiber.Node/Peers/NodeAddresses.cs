@@ -111,10 +111,10 @@ internal sealed class NodeAddresses(ClusterConfig config, Func<IReadOnlyList<Nod
 
 /// <summary>Where a node is reached, as it says itself with its requests to other nodes, or as others have it.</summary>
 /// <param name="Peers">Where it takes the requests of other nodes.</param>
-/// <param name="Clients">Where it serves clients; null if that is not known: older nodes do not say it.</param>
+/// <param name="Clients">Where it serves clients; null if that is not known.</param>
 internal sealed record NodeAddress(Uri Peers, Uri? Clients)
 {
-    /// <summary>The Kafka settings that the node announced; null if it has no Kafka port or is of an older release.</summary>
+    /// <summary>The Kafka settings that the node announced; null if it has no Kafka port.</summary>
     public KafkaListener? Kafka { get; init; }
 
     public void WriteTo(HttpRequestHeaders headers)

@@ -6,7 +6,7 @@ namespace Wiber.Node.Peers;
 
 internal sealed partial class PeerClient
 {
-    /// <summary>POST: the node's tokens. Older releases, and nodes without tokens, return 404.</summary>
+    /// <summary>POST: the node's tokens. Nodes without tokens return 404.</summary>
     public const string TokensPath = "/raft/v1/tokens";
 
     /// <summary>POST to the leader: a change of the tokens.</summary>

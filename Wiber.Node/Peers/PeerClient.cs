@@ -142,17 +142,15 @@ internal sealed partial class PeerClient : IDisposable
         }
     }
 
-    /// <summary>Requests a node's free space; null from a release that does not report it.</summary>
+    /// <summary>Requests a node's free space.</summary>
     /// <exception cref="PeerAnswerException">The node did not respond in time, or the response is invalid.</exception>
-    public async Task<PeerDisk?> GetDiskAsync(Uri peer, CancellationToken cancellationToken)
+    public async Task<PeerDisk> GetDiskAsync(Uri peer, CancellationToken cancellationToken)
     {
         try
         {
             using HttpResponseMessage response = await SendAsync(
                 HttpMethod.Get, new Uri(peer, PeerProtocol.DiskPath), null, cancellationToken);
-            return response.StatusCode == System.Net.HttpStatusCode.NotFound
-                ? null
-                : await ReadAsync(response, PeerJsonContext.Default.PeerDisk, cancellationToken);
+            return await ReadAsync(response, PeerJsonContext.Default.PeerDisk, cancellationToken);
         }
         catch (Exception exception) when (IsFailure(exception, cancellationToken))
         {

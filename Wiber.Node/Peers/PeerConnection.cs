@@ -130,7 +130,7 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
             if (_hello is { } hello)
             {
                 PeerLiveness liveness = options.Streams!.Liveness;
-                socket.ReceiveTimeout = (int)liveness.ReadTimeoutOf(hello).TotalMilliseconds;
+                socket.ReceiveTimeout = (int)liveness.SilenceTimeout.TotalMilliseconds;
                 return new PeerStream(hello, input, this, context.Request.Headers.Expect.Count > 0 ? stream : null, liveness.Time);
             }
 

@@ -12,7 +12,7 @@ internal sealed record PeerDisk
     /// </summary>
     public long LogBytes { get; init; }
 
-    /// <summary>The last entry that the node has applied; 0 from an older release.</summary>
+    /// <summary>The last entry that the node has applied.</summary>
     public ulong AppliedIndex { get; init; }
 
     /// <summary>The free space of its disk, including the reserve.</summary>
@@ -33,14 +33,11 @@ internal sealed record PeerDisk
     /// <summary>Whether the reserve is gone, or a write is waiting for space.</summary>
     public bool IsExhausted { get; init; }
 
-    /// <summary>Whether the node protects its reserve by falling behind, so that producers need not stop for it.</summary>
+    /// <summary>Whether the node's state has an archive, from which a voter that falls behind can catch up.</summary>
     public bool CanFallBehind { get; init; }
 
     /// <summary>The space that the node's readable messages take; null if it is unknown.</summary>
     public long? LiveBytes { get; init; }
-
-    /// <summary>Set only by older releases: the node is exhausted, but about to delete its archiver's temporary copies.</summary>
-    public bool IsRecovering { get; init; }
 
     /// <summary>Whether a part of the node's archive is missing or known to be corrupt, or its state is in doubt.</summary>
     public bool IsArchiveIncomplete { get; init; }

@@ -45,6 +45,12 @@ internal sealed class PeerEndpoint(
                 hello is null ? "the request does not have the headers of a peer stream" : Refusal(hello)!);
         }
 
+        if (hello.Version < MessageVersion.Baseline)
+        {
+            network.FindLink(hello.From)?.NotePeerOutdated();
+            return RefuseAsync(context, StatusCodes.Status403Forbidden, MessageVersion.OutdatedProblem);
+        }
+
         if (_streams.GetValueOrDefault(hello.From) is { IsClosing: false } open
             && DuplicateWatch.IsDuplicate(hello, open.Hello, open.Silence, Liveness)
             && !DuplicateWatch.IsOriginal(hello, open.Hello, network.FindConfiguredUri(hello.From)))
@@ -152,8 +158,13 @@ internal sealed class PeerEndpoint(
                     network.Contacts.Note(from, message);
                 }
 
-                if (TryHandleLiveness(stream.Hello, message))
+                if (PeerPing.TryRead(message, out bool isReceiving))
                 {
+                    if (!isReceiving)
+                    {
+                        network.FindLink(from)?.Replace("it reports that it receives no data from this node");
+                    }
+
                     if (HasRetired(stream))
                     {
                         return false;
@@ -185,7 +196,7 @@ internal sealed class PeerEndpoint(
         catch (IOException exception) when (exception.InnerException is SocketException { SocketErrorCode: SocketError.TimedOut })
         {
             // The peer cannot report on the other direction, which has most likely failed too.
-            string reason = $"no data received from it for {Liveness.ReadTimeoutOf(stream.Hello).TotalMilliseconds:0} ms";
+            string reason = $"no data received from it for {Liveness.SilenceTimeout.TotalMilliseconds:0} ms";
             logger.LogWarning("closed the stream from peer {Peer}: {Reason}", from, reason);
             network.FindLink(from)?.Replace(reason);
         }
@@ -219,28 +230,6 @@ internal sealed class PeerEndpoint(
         return stream.WasMember ? loop.Status.Excludes(stream.Hello.From) : stream.Hello.Claim?.IsRefutedBy(loop.Status) == true;
     }
 
-    /// <summary>Passes the evidence in a message to the link. Returns true if the message is not meant for the Raft core.</summary>
-    private bool TryHandleLiveness(PeerHello sender, RaftMessage message)
-    {
-        if (PeerPing.TryRead(message, out bool isReceiving))
-        {
-            if (!isReceiving)
-            {
-                network.FindLink(sender.From)?.Replace("it reports that it receives no data from this node");
-            }
-
-            return true;
-        }
-
-        if (sender.SendsPings || message is not (RequestVoteReply or AppendEntriesReply or InstallSnapshotReply))
-        {
-            return false;
-        }
-
-        network.FindLink(sender.From)?.Confirm();
-        return PeerPing.IsReply(message, loop.Status.Term);
-    }
-
     private void End(PeerStream stream)
     {
         NodeId from = stream.Hello.From;
@@ -266,19 +255,13 @@ internal sealed record PeerHello(string Cluster, uint Group, NodeId From, NodeAd
     /// <summary>The newest <see cref="MessageVersion"/> that the sender knows.</summary>
     public ushort Version { get; init; } = MessageVersion.Newest;
 
-    /// <summary>Whether the sender pings this stream. Releases without pings only reply to them.</summary>
-    public bool SendsPings { get; init; } = true;
-
-    /// <summary>Whether the sender accepts a <see cref="ControlStream"/>.</summary>
-    public bool AcceptsControl { get; init; }
-
     /// <summary>Whether this is the hello of a control stream. The request's path specifies that.</summary>
     public bool IsControl { get; init; }
 
     /// <summary>The claim that arrived with the request, if any.</summary>
     public MembershipClaim? Claim { get; init; }
 
-    /// <summary>Identifies the sender's process, even on a cloned host. Ids sort by start time. Null up to release 0.5.0.</summary>
+    /// <summary>Identifies the sender's process, even on a cloned host. Ids sort by start time.</summary>
     public string? Process { get; init; }
 
     public void WriteTo(HttpRequestMessage request)
@@ -288,16 +271,8 @@ internal sealed record PeerHello(string Cluster, uint Group, NodeId From, NodeAd
             Add(request, PeerProtocol.ProcessHeader, Process);
         }
 
-        if (AcceptsControl)
-        {
-            Add(request, PeerProtocol.ControlHeader, "1");
-        }
-
-        if (SendsPings)
-        {
-            Add(request, PeerProtocol.PingsHeader, "1");
-        }
-
+        Add(request, PeerProtocol.ControlHeader, "1");
+        Add(request, PeerProtocol.PingsHeader, "1");
         Add(request, PeerProtocol.ClusterHeader, Cluster);
         Add(request, PeerProtocol.GroupHeader, Group.ToString(CultureInfo.InvariantCulture));
         Add(request, PeerProtocol.FromHeader, From.Value);
@@ -327,11 +302,9 @@ internal sealed record PeerHello(string Cluster, uint Group, NodeId From, NodeAd
             headers[PeerProtocol.VersionHeader], NumberStyles.None, CultureInfo.InvariantCulture, out ushort version);
         hello = new PeerHello(headers[PeerProtocol.ClusterHeader].ToString(), group, from, address, to)
         {
-            Version = saysVersion ? Math.Max(version, MessageVersion.First) : MessageVersion.First,
-            AcceptsControl = headers.ContainsKey(PeerProtocol.ControlHeader),
+            Version = saysVersion ? version : MessageVersion.First,
             Claim = MembershipClaim.Read(headers),
             Process = headers[PeerProtocol.ProcessHeader],
-            SendsPings = headers.ContainsKey(PeerProtocol.PingsHeader),
         };
         return true;
     }

@@ -11,44 +11,24 @@ namespace Wiber.Node.Peers;
 /// </summary>
 internal static class MessageVersion
 {
-    /// <summary>That of release 0.1.0, whose nodes take no other one.</summary>
+    /// <summary>That of release 0.1.0. Release 0.8.0 labels its frames with it until the receiver's own stream has arrived.</summary>
     public const ushort First = 1;
 
     /// <summary>
-    /// With it a node can apply all that <see cref="Broker.ClusterVersion.Kafka"/> allows. Since the second one nodes tell each other
-    /// theirs.
+    /// That of release 0.8.0, which supports <see cref="Broker.ClusterVersion.Baseline"/>. The hello of an older peer is rejected. No frame
+    /// is sent with an older version, so that peer accepts no entry either.
     /// </summary>
-    public const ushort Kafka = 3;
-
-    /// <summary>With it a node can apply all that <see cref="Broker.ClusterVersion.Archive"/> allows.</summary>
-    public const ushort Archive = 4;
-
-    /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.Conditions"/>.</summary>
-    public const ushort Conditions = 5;
-
-    /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.Schedules"/>.</summary>
-    public const ushort Schedules = 6;
-
-    /// <summary>A node with this version reads the <see cref="TermHistory"/> in InstallSnapshot.</summary>
-    public const ushort Terms = 7;
-
-    /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.Clocks"/>.</summary>
-    public const ushort Clocks = 8;
-
-    /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.JobRecords"/>.</summary>
-    public const ushort JobRecords = 9;
-
-    /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.JobRows"/>.</summary>
-    public const ushort JobRows = 10;
-
-    /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.JobConditions"/>.</summary>
-    public const ushort JobConditions = 11;
+    public const ushort Baseline = 11;
 
     /// <summary>A node with this version supports <see cref="Broker.ClusterVersion.DeadlineReasons"/>.</summary>
     public const ushort DeadlineReasons = 12;
 
     /// <summary>The newest that this build knows.</summary>
     public const ushort Newest = DeadlineReasons;
+
+    /// <summary>The problem of a peer below <see cref="Baseline"/>. It names no node, so that the log has it once for all of them.</summary>
+    public const string OutdatedProblem =
+        "a node runs a release older than 0.8.0, which cannot be upgraded node by node; stop all nodes, then start the new build on each";
 
     /// <summary>What two nodes use of which one knows this.</summary>
     public static ushort With(ushort other) => Math.Min(other, Newest);
@@ -86,7 +66,7 @@ internal static class PeerFrame
         InstallSnapshot = 8,
         InstallSnapshotReply = 9,
 
-        // Only on a control stream, which earlier releases do not accept.
+        // Only on a control stream.
         Heartbeat = 10,
         HeartbeatReply = 11,
     }
@@ -100,16 +80,8 @@ internal static class PeerFrame
         Granted = 4,
         Success = 8,
         NeedsState = 16,
-
-        /// <summary>Earlier releases ignore this flag. They read a rejection of index 0, which counts only as contact.</summary>
         Receipt = 32,
     }
-
-    /// <summary>Omits the fields that a peer with this version cannot read.</summary>
-    public static RaftMessage ForVersion(RaftMessage message, ushort version) =>
-        version < MessageVersion.Terms && message is InstallSnapshot snapshot
-            ? snapshot with { Base = snapshot.Base with { Terms = TermHistory.Empty } }
-            : message;
 
     public static int PayloadBytes(RaftMessage message)
     {
@@ -141,7 +113,7 @@ internal static class PeerFrame
     }
 
     public static void WriteHeader(
-        Span<byte> target, RaftMessage message, uint group, int payloadBytes, ushort version = MessageVersion.First)
+        Span<byte> target, RaftMessage message, uint group, int payloadBytes, ushort version = MessageVersion.Baseline)
     {
         target[..HeaderBytes].Clear();
         BinaryPrimitives.WriteUInt32LittleEndian(target, (uint)payloadBytes);

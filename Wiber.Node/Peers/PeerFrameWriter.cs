@@ -105,9 +105,7 @@ internal sealed class PeerFrameWriter : IDisposable
             await WriteGatheredAsync();
         }
 
-        ushort version = _version();
-        message = PeerFrame.ForVersion(message, version);
-        PeerFrame.WriteHeader(_buffer.AsSpan(_gathered), message, _hello.Group, PeerFrame.PayloadBytes(message), version);
+        PeerFrame.WriteHeader(_buffer.AsSpan(_gathered), message, _hello.Group, PeerFrame.PayloadBytes(message), _version());
         _gathered += PeerFrame.HeaderBytes;
         foreach (ReadOnlyMemory<byte> part in PeerFrame.PayloadParts(message))
         {

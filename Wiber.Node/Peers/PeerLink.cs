@@ -36,13 +36,14 @@ internal sealed class PeerLink : IAsyncDisposable
     private Task _run = Task.CompletedTask;
     private volatile bool _isConnected;
     private long _presumedDownUntilMs;
+    private long _outdatedUntilMs;
     private int _fenced;
     private volatile PeerFrameWriter? _writer;
     private volatile ControlStream? _control;
     private volatile Attempt? _attempt;
     private long _confirmedAt;
     private bool _hasQueued;
-    private ushort _version = MessageVersion.First;
+    private ushort _version = MessageVersion.Baseline;
 
     public PeerLink(
         PeerLinkOptions options,
@@ -66,9 +67,7 @@ internal sealed class PeerLink : IAsyncDisposable
     public bool IsConnected => _isConnected;
 
     /// <summary>Whether data currently flows in both directions.</summary>
-    public bool IsDelivering => _isConnected
-        && _options.FindInbound() is { } inbound
-        && (inbound.SendsPings || SinceConfirmed < _options.Liveness.SilenceTimeout);
+    public bool IsDelivering => _isConnected && _options.HasInbound();
 
     /// <summary>
     /// Whether the peer closed a working stream, and its host has been silent since. That is how a stopped node appears through a
@@ -87,14 +86,15 @@ internal sealed class PeerLink : IAsyncDisposable
     public int QueuedMessages => _queue.Reader.Count;
 
     /// <summary>Why the link does not deliver; null while it does, and before the first attempt has failed.</summary>
-    public string? Problem => _failures is { IsEmpty: false } failures
-        ? string.Join("; ", failures.Select(failure => $"{failure.Key.Authority}: {failure.Value}").Order(StringComparer.Ordinal))
+    public string? Problem => IsOutdated ? MessageVersion.OutdatedProblem
+        : _failures is { IsEmpty: false } failures
+            ? string.Join("; ", failures.Select(failure => $"{failure.Key.Authority}: {failure.Value}").Order(StringComparer.Ordinal))
         : _isConnected && !IsDelivering ? "the connection is open, but no data arrives from the peer"
         : null;
 
     private TimeProvider Time => _options.Liveness.Time;
 
-    private TimeSpan SinceConfirmed => Time.GetElapsedTime(Volatile.Read(ref _confirmedAt));
+    private bool IsOutdated => Time.NowMs() < Volatile.Read(ref _outdatedUntilMs);
 
     public void Start() => _run = Task.Run(RunAsync);
 
@@ -137,29 +137,26 @@ internal sealed class PeerLink : IAsyncDisposable
             return;
         }
 
-        // A peer that pings reports a missing stream itself, and its own stream has a read timeout.
-        PeerHello? inbound = _options.FindInbound();
-        if (inbound is { SendsPings: true })
+        // A peer that has a stream to this node reports a missing stream itself, and its own stream has a read timeout.
+        bool hasInbound = _options.HasInbound();
+        if (hasInbound)
         {
             Confirm();
         }
 
-        if (SinceConfirmed > _options.Liveness.ReplyTimeout)
+        if (Time.GetElapsedTime(Volatile.Read(ref _confirmedAt)) > _options.Liveness.ReplyTimeout)
         {
             Replace($"no reply from it for {_options.Liveness.ReplyTimeout.TotalMilliseconds:0} ms");
         }
         else
         {
-            writer.Ping(isReceiving: inbound is not null);
+            writer.Ping(isReceiving: hasInbound);
             _control?.Ping();
         }
     }
 
     /// <summary>Returns whether the peer's <see cref="PeerFence"/> has rejected a stream since the last call.</summary>
     public bool TakeFenced() => Interlocked.Exchange(ref _fenced, 0) == 1;
-
-    /// <summary>Records evidence that the peer receives this link's data.</summary>
-    public void Confirm() => Volatile.Write(ref _confirmedAt, Time.GetTimestamp());
 
     /// <summary>Closes the connection and reconnects, unless the connection is within its grace period.</summary>
     public void Replace(string reason) => Abandon(isConnected: true, reason);
@@ -169,17 +166,18 @@ internal sealed class PeerLink : IAsyncDisposable
         ref _presumedDownUntilMs, silence < _options.Liveness.SilenceTimeout / 2 ? Time.NowMs() + PresumedDownMs : 0);
 
     /// <summary>The peer has opened a stream, so it is up: an attempt that still hangs leads to where it was before.</summary>
-    public void NotePeerConnected(PeerHello hello)
+    public void NotePeerConnected()
     {
         Volatile.Write(ref _presumedDownUntilMs, 0);
+        Volatile.Write(ref _outdatedUntilMs, 0);
         Abandon(isConnected: false, "no response in time");
-
-        // Any other peer reports in its first ping whether it receives this link's data.
-        if (!hello.SendsPings)
-        {
-            Replace("it has reconnected, and may have restarted");
-        }
     }
+
+    /// <summary>
+    /// The peer's hello was rejected for its version. It would close every stream at the first frame, so the link pauses while the peer retries.
+    /// </summary>
+    public void NotePeerOutdated() =>
+        Volatile.Write(ref _outdatedUntilMs, Time.NowMs() + (long)_options.Liveness.SilenceTimeout.TotalMilliseconds);
 
     public async ValueTask DisposeAsync()
     {
@@ -187,6 +185,8 @@ internal sealed class PeerLink : IAsyncDisposable
         await _run;
         _stop.Dispose();
     }
+
+    private void Confirm() => Volatile.Write(ref _confirmedAt, Time.GetTimestamp());
 
     private void Abandon(bool isConnected, string reason)
     {
@@ -214,7 +214,7 @@ internal sealed class PeerLink : IAsyncDisposable
         while (!_stop.IsCancellationRequested)
         {
             bool wasConnected = false;
-            IReadOnlyList<NodeAddress> places = _options.FindAddresses();
+            IReadOnlyList<NodeAddress> places = IsOutdated ? [] : _options.FindAddresses();
             _failures = _failures.RemoveRange(_failures.Keys.Except(places.Select(place => place.Peers)));
             foreach (NodeAddress address in places)
             {
@@ -395,7 +395,7 @@ internal sealed class PeerLink : IAsyncDisposable
 /// <param name="FindAddresses">Where the peer may be reached as of now, one place at least, the likeliest first.</param>
 /// <param name="OnFound">Told where it was reached.</param>
 /// <param name="Secret">What it shows there; null for nothing.</param>
-/// <param name="FindInbound">Returns the hello of the peer's stream to this node; null if there is no such stream.</param>
+/// <param name="HasInbound">Returns whether the peer has a stream to this node.</param>
 /// <param name="Connector">Has the sockets of this link, and of requests to the same peer.</param>
 /// <param name="Liveness">The timeouts.</param>
 internal sealed record PeerLinkOptions(
@@ -403,6 +403,6 @@ internal sealed record PeerLinkOptions(
     Func<IReadOnlyList<NodeAddress>> FindAddresses,
     Action<NodeAddress> OnFound,
     PeerSecret? Secret,
-    Func<PeerHello?> FindInbound,
+    Func<bool> HasInbound,
     PeerConnector Connector,
     PeerLiveness Liveness);

@@ -17,10 +17,7 @@ internal sealed record PeerLiveness
     /// <summary>An inbound stream that delivers no byte for this long is closed.</summary>
     public TimeSpan SilenceTimeout { get; init; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>
-    /// The timeout for a peer that has not opened its stream, and for a peer that sends no pings and only replies to them. A
-    /// reply waits for the peer's event loop and for the data ahead of it.
-    /// </summary>
+    /// <summary>The timeout for a peer that has not opened its own stream.</summary>
     public TimeSpan ReplyTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>A younger connection is not replaced: the peer's report may predate it.</summary>
@@ -35,15 +32,11 @@ internal sealed record PeerLiveness
             ? new PeerLiveness { SilenceTimeout = silence, ReplyTimeout = defaults.ReplyTimeout + silence }
             : defaults;
     }
-
-    /// <summary>The read timeout of the stream that began with this hello.</summary>
-    public TimeSpan ReadTimeoutOf(PeerHello hello) => hello.SendsPings ? SilenceTimeout : ReplyTimeout;
 }
 
 /// <summary>
-/// A ping is a pre-vote request for term 0, which no candidate sends. Releases without pings treat it as a stale request and
-/// reply with a rejection, so the same frame checks the links to them. Its log index is 1 if the sender has an inbound stream
-/// from the receiver, and 0 if not.
+/// A ping is a pre-vote request for term 0, which no candidate sends. Its log index is 1 if the sender has an inbound stream from the
+/// receiver, and 0 if not.
 /// </summary>
 internal static class PeerPing
 {
@@ -59,11 +52,4 @@ internal static class PeerPing
         isReceiving = ping is not null && ping.LastLogIndex != LogIndex.Zero;
         return ping is not null;
     }
-
-    /// <summary>
-    /// Whether a message is treated as the reply that a release without pings sends to a ping. That reply looks like a rejected
-    /// pre-vote, and two of them would end a pre-vote that is about to succeed. Raft needs a rejection only to learn of a higher term.
-    /// </summary>
-    public static bool IsReply(RaftMessage message, Term currentTerm) =>
-        message is RequestVoteReply { IsPreVote: true, IsGranted: false } && message.Term <= currentTerm;
 }

@@ -84,9 +84,6 @@ internal enum PeerTraits
     /// <summary>It has a leader, can write, and a majority has confirmed its state.</summary>
     Healthy = 8,
 
-    /// <summary>It runs release 0.4.0 or an earlier one, which reports only its traits and its membership.</summary>
-    OlderRelease = 16,
-
     /// <summary>Its files are closed, so it does not vote.</summary>
     Recovering = 32,
 

@@ -94,8 +94,8 @@ internal sealed class PeerNetwork : IAsyncDisposable
     public Membership Members => _members;
 
     /// <summary>
-    /// The newest <see cref="MessageVersion"/> that every member knows, as far as they have said: one that is away may come back as it
-    /// was.
+    /// The newest <see cref="MessageVersion"/> that every member is known to support. One that is not connected counts as
+    /// <see cref="MessageVersion.Baseline"/>.
     /// </summary>
     public ushort CommonVersion
     {
@@ -154,7 +154,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
 
             // Nothing may ever say that the connection to where it was before is dead.
             Relink(_addresses.NoteSaid(hello.From.Value, hello.FromAddress) ? hello.From : null);
-            FindLink(hello.From)?.NotePeerConnected(hello);
+            FindLink(hello.From)?.NotePeerConnected();
             return true;
         }
     }
@@ -228,15 +228,6 @@ internal sealed class PeerNetwork : IAsyncDisposable
     /// <summary>Whether data currently flows to a peer and back.</summary>
     public bool IsConnected(NodeId peer) => FindLink(peer) is { IsDelivering: true } && !Isolation.IsFrom(peer);
 
-    /// <summary>Whether a connected peer has announced a version without an archive. False if its version is unknown.</summary>
-    public bool PredatesArchive(NodeId peer)
-    {
-        lock (_sync)
-        {
-            return _senders.GetValueOrDefault(peer) is { Version: < MessageVersion.Archive };
-        }
-    }
-
     /// <inheritdoc cref="PeerLink.Problem"/>
     public string? FindProblem(NodeId peer) => FindLink(peer)?.Problem;
 
@@ -272,11 +263,11 @@ internal sealed class PeerNetwork : IAsyncDisposable
         }
     }
 
-    private PeerHello? FindInbound(NodeId peer)
+    private bool HasInbound(NodeId peer)
     {
         lock (_sync)
         {
-            return _senders.GetValueOrDefault(peer);
+            return _senders.ContainsKey(peer);
         }
     }
 
@@ -308,17 +299,17 @@ internal sealed class PeerNetwork : IAsyncDisposable
     }
 
     private ushort VersionOf(NodeId peer) =>
-        _senders.TryGetValue(peer, out PeerHello? hello) ? MessageVersion.With(hello.Version) : MessageVersion.First;
+        _senders.TryGetValue(peer, out PeerHello? hello) ? MessageVersion.With(hello.Version) : MessageVersion.Baseline;
 
     private PeerLink Open(NodeId peer)
     {
         NodeAddress own = _addresses.Own(_self);
         var options = new PeerLinkOptions(
-            new PeerHello(_cluster, _group, _self.Id, own, peer) { AcceptsControl = true, Process = Process },
+            new PeerHello(_cluster, _group, _self.Id, own, peer) { Process = Process },
             () => _addresses.Of(peer.Value, _members.Find(peer)),
             address => _addresses.NoteFound(peer.Value, address),
             _secret,
-            () => FindInbound(peer),
+            () => HasInbound(peer),
             Connector,
             Liveness);
         var link = new PeerLink(options, Traffic, _http, _logger, _onFatal);

@@ -34,16 +34,16 @@ internal static class PeerProtocol
     /// <summary>POST to the leader: ids for producers of Kafka, see <see cref="ProducerIdBlock"/>.</summary>
     public const string ProducerIdsPath = "/raft/v1/producer-ids";
 
-    /// <summary>GET: the node's free space, see <see cref="PeerDisk"/>. Releases without a reserve return 404.</summary>
+    /// <summary>GET: the node's free space, see <see cref="PeerDisk"/>.</summary>
     public const string DiskPath = "/raft/v1/disk";
 
-    /// <summary>POST: the node's state digests, see <see cref="PeerDigests"/>. Releases up to 0.3.0 return 404.</summary>
+    /// <summary>POST: the node's state digests, see <see cref="PeerDigests"/>.</summary>
     public const string DigestsPath = "/raft/v1/digests";
 
-    /// <summary>POST: archived messages for a node that lacks them. Releases without an archive return 404.</summary>
+    /// <summary>POST: archived messages for a node that lacks them.</summary>
     public const string ArchivePath = "/raft/v1/archive";
 
-    /// <summary>POST: the state of the node's log, and entries for a repair, see <see cref="PeerLog"/>. Releases up to 0.4.0 return 404.</summary>
+    /// <summary>POST: the state of the node's log, and entries for a repair, see <see cref="PeerLog"/>.</summary>
     public const string LogPath = "/raft/v1/log";
 
     /// <summary>POST to the leader: a Kafka admin request that a follower has received.</summary>
@@ -68,19 +68,19 @@ internal static class PeerProtocol
     /// </summary>
     public const string VersionHeader = "Wiber-Message-Version";
 
-    /// <summary>Present on a stream whose sender sends a <see cref="PeerPing"/> at regular intervals.</summary>
+    /// <summary>Release 0.8.0 expects a <see cref="PeerPing"/> only on a stream with this header.</summary>
     public const string PingsHeader = "Wiber-Pings";
 
-    /// <summary>Present on a stream whose sender accepts a <see cref="ControlStream"/>.</summary>
+    /// <summary>Release 0.8.0 opens a <see cref="ControlStream"/> only to a node that sends this header.</summary>
     public const string ControlHeader = "Wiber-Control-Stream";
 
-    /// <summary>The sender's <see cref="MembershipClaim"/>. Releases up to 0.3.0 do not send it.</summary>
+    /// <summary>The sender's <see cref="MembershipClaim"/>.</summary>
     public const string MembershipHeader = "Wiber-From-Membership";
 
     /// <summary>See <see cref="PeerHello.Process"/>.</summary>
     public const string ProcessHeader = "Wiber-From-Process";
 
-    /// <summary>In a request for the time: the sender's wall clock may have jumped. Older releases ignore it.</summary>
+    /// <summary>In a request for the time: the sender's wall clock may have jumped.</summary>
     public const string WallJumpHeader = "Wiber-Wall-Jump";
 
     /// <summary>With it every request shows the cluster's secret, if there is one.</summary>
@@ -119,7 +119,7 @@ internal sealed record PeerIdentity
     /// <summary>The members; none if the node does not know them.</summary>
     public required IReadOnlyList<ClusterMember> Members { get; init; }
 
-    /// <summary>Whether the node is the leader. Releases up to 0.3.0 do not report it.</summary>
+    /// <summary>Whether the node is the leader.</summary>
     public bool IsLeader { get; init; }
 
     /// <summary>Base address of the leader's peer RPC, if the node knows a leader.</summary>

@@ -25,7 +25,7 @@ internal sealed record PeerTokensRequest(ulong AppliedIndexMin, bool WantsState)
 /// <param name="IsCurrent">Whether a majority has confirmed, during this request, that they are up to date.</param>
 internal sealed record PeerTokens(string Cluster, string Node, ulong AppliedIndex, byte[] File, byte[] State, bool IsCurrent)
 {
-    /// <summary>The connections and publish rates on this node. Older releases omit them.</summary>
+    /// <summary>The connections and publish rates on this node, if they were requested.</summary>
     public LimitUsage[]? Usage { get; init; }
 }
 

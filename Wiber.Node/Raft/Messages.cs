@@ -90,7 +90,7 @@ internal sealed record Arriving(Term Term) : RaftMessage(Term);
 /// long ago.
 /// </summary>
 /// <param name="Term">The follower's term.</param>
-/// <param name="NeedsState">As in <see cref="AppendEntriesReply"/>, which is how earlier releases read a receipt.</param>
+/// <param name="NeedsState">As in <see cref="AppendEntriesReply"/>.</param>
 internal sealed record Receipt(Term Term, bool NeedsState) : RaftMessage(Term);
 
 /// <summary>A heartbeat that may overtake the entries in flight, and therefore does not check the follower's log.</summary>

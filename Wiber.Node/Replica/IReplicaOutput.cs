@@ -181,7 +181,7 @@ internal sealed record ReplicaOptions
     /// <summary>Whether a voter has another state digest, and no majority agrees. It must not block.</summary>
     public Func<bool> IsDisputed { get; init; } = () => false;
 
-    /// <summary>The cluster version of the applied state, which limits the commands. It must not block.</summary>
+    /// <summary>The cluster version that limits the proposals, which is the first one after a restore. It must not block.</summary>
     public required Func<int> ClusterVersion { get; init; }
 
     /// <summary>Called with the follower and the reason when an unhealthy leader offers its leadership.</summary>

@@ -131,7 +131,7 @@ internal enum ProposalStatus
     /// <summary>Too much is waiting; nothing was appended.</summary>
     Overloaded,
 
-    /// <summary>A command requires a newer cluster version; nothing was appended.</summary>
+    /// <summary>The cluster version is not raised yet; nothing was appended.</summary>
     NotUpgraded,
 
     /// <summary>Another entry was committed in its place: it is not in the log and never will be.</summary>

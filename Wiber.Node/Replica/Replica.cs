@@ -452,16 +452,28 @@ internal sealed partial class Replica
         _membershipChanges.ShortenDeadlines(_nowTick);
     }
 
-    /// <summary>Keeps a command out of the log while an older member would stop at it.</summary>
+    private static bool IsSupported(Proposal proposal, int version)
+    {
+        if (proposal.Kind != EntryKind.Command)
+        {
+            return version >= ClusterVersion.Baseline;
+        }
+
+        return BrokerCommand.TryDecode(proposal.Record.Span.Slice(LogRecordHeader.Bytes, proposal.BodyBytes), out BrokerCommand? command)
+            && (command is RaiseVersion || command.Info.Feature.IsIn(version));
+    }
+
+    /// <summary>
+    /// The one gate for all writes of clients and background jobs. This build plans no entry for a version below
+    /// <see cref="ClusterVersion.Baseline"/>, and a member would stop at a command of a version that it does not support.
+    /// </summary>
     private bool TryRejectUnsupported(IReadOnlyList<PendingProposal> group)
     {
         int version = _options.ClusterVersion();
         bool rejects = false;
         for (int i = 0; version < ClusterVersion.Newest && i < group.Count; i++)
         {
-            rejects |= group[i].Proposal is { Kind: EntryKind.Command } each
-                && (!BrokerCommand.TryDecode(each.Record.Span.Slice(LogRecordHeader.Bytes, each.BodyBytes), out var command)
-                    || command.FindMissingFeature(version) is not null);
+            rejects |= !IsSupported(group[i].Proposal, version);
         }
 
         for (int i = 0; rejects && i < group.Count; i++)

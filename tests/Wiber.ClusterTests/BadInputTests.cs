@@ -205,6 +205,7 @@ public sealed class BadInputTests(ThreeLocalNodes nodes) : IClassFixture<ThreeLo
         forged.Headers.Add("Wiber-From", "stranger");
         forged.Headers.Add("Wiber-From-Disk", from.Disk);
         forged.Headers.Add("Wiber-From-Address", $"{from.Host}:{from.PeerPort}");
+        forged.Headers.Add("Wiber-Message-Version", "11");
         forged.Headers.Add("Wiber-To", leader);
         forged.Headers.Add("Wiber-To-Disk", members.Single(member => member.Id == leader).Disk);
         await Assert.ThrowsAnyAsync<HttpRequestException>(() => _http.SendAsync(forged));

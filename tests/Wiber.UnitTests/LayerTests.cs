@@ -40,7 +40,7 @@ public sealed partial class LayerTests
         "StateStore", "StateStore.Checksums", "StateStore.Tries", "StateStore.Legacy", "StateStore.Sqlite",
         "Commands",
         "Jobs.Rows.Legacy", "Jobs.Rows", "Jobs.Runs", "Groups.State", "Topics",
-        "Reading", "Jobs", "Groups", "Schedules", "Owners", "Transactions", "Archiving", "Retention", "Retention.Legacy",
+        "Reading", "Jobs", "Groups", "Schedules", "Owners", "Transactions", "Archiving", "Retention",
         "StateMachine",
     ];
 
@@ -124,8 +124,8 @@ public sealed partial class LayerTests
     [InlineData("Compatibility", "NodeWebServer")]
     [InlineData(
         "Legacy",
-        "DelaySchedule DelayedDeliveryJob DeliveryRound GroupEdit GroupsEndpoint JobEngine JobQueue JobsEndpoint "
-            + "MessageBroker NodeWebServer PublishEndpoint QueueApplier RetentionParts SqliteIdReader SqliteIdWriter SteeringApplier")]
+        "DelaySchedule DeliveryRound GroupEdit GroupsEndpoint JobEngine JobQueue JobsEndpoint "
+            + "NodeWebServer PublishEndpoint QueueApplier RetentionParts SqliteIdReader SqliteIdWriter SteeringApplier")]
     public void Only_the_listed_types_use_code_that_is_kept_for_compatibility(string folder, string users)
     {
         bool IsInFolder(Type type) => (type.Namespace ?? string.Empty).Split('.').Contains(folder);

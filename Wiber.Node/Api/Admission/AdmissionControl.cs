@@ -13,7 +13,6 @@ using Wiber.Node.Api.Topics;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.DiskSpace;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
@@ -104,9 +103,9 @@ internal sealed class AdmissionControl(
             throw new ProblemException(Deny(operation, shared));
         }
 
-        ThrowIfRejected(CommandRules.ValidateCompaction(command) ?? _commands.ValidateSession(command));
+        ThrowIfRejected(CommandRules.ValidateCompaction(command));
         ThrowIfRejected(QueueTopicRules.Check(broker, caller, command));
-        ThrowIfRejected(CommandRules.ValidateTopicOptions(command) ?? CommandRules.ValidateVersion(command, broker.ClusterVersion));
+        ThrowIfRejected(CommandRules.ValidateTopicOptions(command));
         limits.Require(command);
         if (command is StageOffsets stage)
         {
@@ -148,7 +147,6 @@ internal sealed class AdmissionControl(
         return header.Partition >= destination.Partitions ? Problem.UnknownPartition(destination.Topic, header.Partition)
             : batch.LargestPayloadBytes > destination.PayloadBytesMax ? destination.ProblemOf(MessageBatchError.PayloadTooLarge)
             : destination.RequiresKeys && !batch.HasAllKeys() ? PublishProblems.MissingKey(destination.Topic)
-            : header.Version > 1 && !broker.Supports(ClusterFeature.WideBatches) ? PublishProblems.NotUpgraded()
             : destination.Topic == PlannedDelivery.WaitingTopic && broker.DelayedCount >= DelayedDelivery.WaitingMax
                 ? PublishProblems.TooManyDelayed(DelayedDelivery.WaitingMax)
             : DeadLetterRules.Check(caller, destination, batch);
@@ -183,10 +181,10 @@ internal sealed class AdmissionControl(
         }
     }
 
-    private Problem? ValidateName(in Operation operation) =>
+    private static Problem? ValidateName(in Operation operation) =>
         operation.Resource is not { } name || TopicName.TryValidate(name, out string problem) ? null
         : ActionRules.KindOf(operation.Action) == ResourceKind.TransactionalId ? null
-        : ActionRules.KindOf(operation.Action) == ResourceKind.Group ? GroupProblems.ValidateName(name, broker.ClusterVersion)
+        : ActionRules.KindOf(operation.Action) == ResourceKind.Group ? GroupProblems.ValidateName(name)
         : TopicProblems.InvalidSettings(problem);
 
     private Problem? Authorize(in Operation operation)

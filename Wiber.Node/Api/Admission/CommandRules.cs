@@ -1,13 +1,10 @@
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
-using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
-using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
@@ -99,24 +96,6 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
             ? Problem.InvalidArgument(
                 $"topic \"{topic.Name}\" cannot both be compacted and delete only finished messages; disable one of the settings")
         : null;
-
-    /// <summary>
-    /// Rejects a commit by a member that came with a backup. <see cref="RaiseVersion"/> removes such
-    /// members, but only some time after the first election. A history that began in an older version keeps them, so the rule
-    /// ends when the cluster version is raised.
-    /// </summary>
-    public Problem? ValidateSession(BrokerCommand command) =>
-        command is CommitOffsets { Member: { } member } commit
-        && commit.JoinedAt > LogIndex.Zero && commit.JoinedAt <= broker.RestoredTo
-        && broker.ClusterVersion == ClusterVersion.First
-            ? GroupProblems.Of(GroupStatus.UnknownMember, commit.Group, member)
-            : null;
-
-    /// <summary>The reason why a command cannot be in the log until all nodes are upgraded, or null.</summary>
-    public static Problem? ValidateVersion(BrokerCommand command, int clusterVersion) =>
-        command.FindMissingFeature(clusterVersion) is not { } feature ? null
-        : command is TokenCommand token ? TokenProblems.NotUpgraded(token)
-        : Problem.NotUpgraded(feature, clusterVersion);
 
     /// <summary>The reason why a change of members cannot be encoded, or null.</summary>
     public static Problem? Validate(MembershipChange change) =>

@@ -51,7 +51,7 @@ internal static partial class SharedTopics
     {
         bool isOfTeam = Contains(destination.DelayedFor ?? destination.Topic) && !WritesEveryTopic(grant);
         string? scope = isOfTeam ? $"{grant.Name}/" : destination.DelayedFor;
-        if (scope is null || !broker.Supports(ClusterFeature.Owners)
+        if (scope is null
             || !MessageBatchReader.TryOpen(batch.Body, out MessageBatchReader source, out _)
             || (source.Numbers is not null && !(isOfTeam && HasIds(source))) || source.ExpectedOffset is not null)
         {

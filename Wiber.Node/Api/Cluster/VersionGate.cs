@@ -1,22 +1,20 @@
 using Wiber.Node.Api.Security;
-using Wiber.Node.Background;
-using Wiber.Node.Background.Bootstrap;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
-using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Cluster;
 
 /// <summary>
-/// A new or restored cluster raises its <see cref="ClusterVersion"/> just after its first election. This gate holds the clients of
-/// all protocols until then, so that they are not rejected as if a node ran an older release.
+/// A new, restored or upgraded cluster raises its <see cref="ClusterVersion"/> just after its first election, and the replica rejects all
+/// writes until then. This gate holds the clients of all protocols, so that they need not retry.
 /// </summary>
 /// <param name="isRaising">Whether the version is about to be raised.</param>
-/// <param name="raiser">Wakes the <see cref="VersionRaiser"/>.</param>
-/// <param name="timeoutMs">Counts from the first held request. After it, the gate stays open, because a member may be down.</param>
-internal sealed class VersionGate(Func<bool> isRaising, JobSignal raiser, int timeoutMs = 2_000)
+/// <param name="timeoutMs">
+/// Counts from the first held request. After it, reads and management requests pass. The replica still rejects writes below the baseline.
+/// </param>
+internal sealed class VersionGate(Func<bool> isRaising, int timeoutMs = 5_000)
 {
     private const int PollMs = 2;
 
@@ -24,12 +22,11 @@ internal sealed class VersionGate(Func<bool> isRaising, JobSignal raiser, int ti
 
     private bool IsClosed => isRaising() && Environment.TickCount64 < Volatile.Read(ref _deadlineMs);
 
-    /// <summary>A member that has not connected yet looks like one of release 0.1.0, but that cluster would have topics.</summary>
-    public static bool IsRaising(MessageBroker broker, ReplicaLoop loop, PeerNetwork peers) =>
-        broker.ClusterVersion == ClusterVersion.First
+    /// <summary>A cluster without topics also waits for its last member, so that a new one stores its first message at the newest version.</summary>
+    public static bool IsRaising(MessageBroker broker, ReplicaLoop loop) =>
+        broker.ClusterVersion < (broker.TopicCount == 0 ? ClusterVersion.Newest : ClusterVersion.Baseline)
         && loop.Status is { Leader: not null, AwaitsSnapshot: false } status
-        && (status.Role == Role.Leader || broker.AppliedIndex >= status.CatchUpIndex)
-        && (VersionRaiser.AllowedBy(peers.CommonVersion) > ClusterVersion.First || broker.TopicCount == 0);
+        && (status.Role == Role.Leader || broker.AppliedIndex >= status.CatchUpIndex);
 
     /// <summary>The HTTP middleware. Health checks and the status are never held.</summary>
     public RequestDelegate Hold(RequestDelegate next) => context =>
@@ -42,7 +39,6 @@ internal sealed class VersionGate(Func<bool> isRaising, JobSignal raiser, int ti
         while (IsClosed)
         {
             Interlocked.CompareExchange(ref _deadlineMs, Environment.TickCount64 + timeoutMs, long.MaxValue);
-            raiser.Set();
             await Task.Delay(PollMs, aborted);
         }
     }

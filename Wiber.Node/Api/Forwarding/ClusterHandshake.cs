@@ -9,7 +9,7 @@ internal static class ClusterHandshake
 {
     private const int ResponseBytesMax = 4096;
 
-    /// <summary>Returns the connection unless its node rejects the id. Nodes of older releases accept any.</summary>
+    /// <summary>Returns the connection unless its node rejects the id.</summary>
     /// <exception cref="OtherClusterException">The connection leads to another cluster.</exception>
     public static async ValueTask<Stream> RunAsync(Stream connection, string? clusterId, CancellationToken cancellationToken)
     {

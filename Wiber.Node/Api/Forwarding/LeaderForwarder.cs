@@ -1,9 +1,6 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
-using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -141,7 +138,7 @@ internal static class ForwardRule
         && (IsOfPage(request)
             || request.Headers.ContainsKey(WiberHeaders.Forward)
             || request.Headers[NodeHeader] == AnyNode
-            || (AccessGate.ReadToken(request) is not null && !FollowsRedirectsWithToken(request)));
+            || (AccessGate.ReadToken(request) is not null && !IsWiberClient(request)));
 
     /// <summary>Whether the user agent is Wiber.Client.</summary>
     public static bool IsWiberClient(HttpRequest request) =>
@@ -153,16 +150,4 @@ internal static class ForwardRule
     /// <summary>Pages that were written for ds_messaging go to the leader themselves.</summary>
     private static bool IsOfPage(HttpRequest request) =>
         request.Headers.Origin.Count > 0 && request.Path.StartsWithSegments("/v1");
-
-    private static bool FollowsRedirectsWithToken(HttpRequest request) =>
-        request.Headers.UserAgent.Count == 0 ? IsOfFirstRelease(request) : IsWiberClient(request);
-
-    /// <summary>
-    /// The client of the first release does not name itself. All its changes have one of these types, without a character set, and
-    /// its messages a producer.
-    /// </summary>
-    private static bool IsOfFirstRelease(HttpRequest request) =>
-        request.ContentType is JsonAnswer.ContentType or RequestContentType.Lines or BatchFrame.MediaType
-        && request.Path.StartsWithSegments("/v1", out PathString rest)
-        && (request.Headers.ContainsKey(WiberHeaders.Producer) || !rest.Value!.EndsWith("/messages", StringComparison.Ordinal));
 }

@@ -3,7 +3,6 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 
@@ -39,19 +38,16 @@ internal static class GroupProblems
         return new Problem(http, CodeOf(status), Describe(status, group, member));
     }
 
-    public static Problem TooManyGroups(int max, int configuredMax) => new(
+    public static Problem TooManyGroups(int max) => new(
         StatusCodes.Status409Conflict, ProblemCode.TooManyInGroup,
         $"the cluster has reached its limit of {max} consumer groups; delete unused groups"
-        + (max < configuredMax ? ", or upgrade all nodes" : max < GroupLimits.GroupsMax ? ", or raise limits.groups_max" : ""));
+        + (max < GroupLimits.GroupsMax ? ", or raise limits.groups_max" : ""));
 
     public static Problem Invalid(string detail) => Problem.InvalidArgument(detail);
 
     /// <summary>The reason to reject a group name that does not follow the rule for topic names, or null.</summary>
-    public static Problem? ValidateName(string name, int clusterVersion) =>
-        !GroupName.IsValid(name) ? Invalid($"a group name must be 1 to {GroupName.BytesMax} bytes of text without a zero byte")
-        : !ClusterFeature.FreeFormGroupNames.IsIn(clusterVersion) ? Problem.NotReady(
-            $"the group name \"{name}\" is not available because not all nodes are upgraded yet; until then, {TopicName.Rule}")
-        : null;
+    public static Problem? ValidateName(string name) =>
+        GroupName.IsValid(name) ? null : Invalid($"a group name must be 1 to {GroupName.BytesMax} bytes of text without a zero byte");
 
     public static Problem InvalidName(string name, string kind) => Invalid($"\"{name}\" is not a valid {kind} name; {TopicName.Rule}");
 

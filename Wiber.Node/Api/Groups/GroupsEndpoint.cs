@@ -159,12 +159,7 @@ internal sealed class GroupsEndpoint(
                 .Where(each => wanted.Partition is null || each.Partition == wanted.Partition)
                 .Select(each => new PartitionOffset(new TopicPartition(topic.Number, each.Partition), FindOffset(wanted, topic.Name, each))),
         ];
-        bool hasRows = broker.Supports(ClusterFeature.JobRows);
-        var reset = new ResetOffsets(group, offsets)
-        {
-            SkipsJobs = hasRows && wanted.To == "latest",
-            By = hasRows ? JobSteering.NameOf(context.Request) : "",
-        };
+        var reset = new ResetOffsets(group, offsets) { SkipsJobs = wanted.To == "latest", By = JobSteering.NameOf(context.Request) };
         GroupOutcome outcome;
         do
         {

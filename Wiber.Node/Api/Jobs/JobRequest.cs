@@ -4,7 +4,6 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
@@ -79,14 +78,6 @@ internal sealed class JobRequest
     /// <param name="failures">The failures that are in the command, in its order.</param>
     public ExchangeJobs ToCommand(MessageBroker broker, Caller caller, out List<JobFailure> failures)
     {
-        bool hasJobControl = broker.Supports(ClusterFeature.JobControl);
-        if (!hasJobControl && _wanted.Released?.Any(range => range.DelayMs is not null) == true)
-        {
-            // Not a transient error, which the worker would retry before it reports any other result.
-            throw new ProblemException(GroupProblems.Invalid(
-                "postponing a job with delayMs is not available because not all nodes are upgraded yet; upgrade and start all nodes"));
-        }
-
         var partitions = new GroupPartitions(broker, caller);
         IEnumerable<JobResult> Resolve(IReadOnlyList<JobRange>? ranges, JobResultKind kind) =>
             from range in ranges ?? []
@@ -108,7 +99,7 @@ internal sealed class JobRequest
                 failures.Add(failure);
                 attempts.Add(new FailedAttempt(new JobId(partition, failure.Offset), attemptsMax)
                 {
-                    Error = hasJobControl ? JobNote.Shorten(failure.Reason) : "",
+                    Error = JobNote.Shorten(failure.Reason),
                 });
             }
         }
@@ -122,8 +113,7 @@ internal sealed class JobRequest
                 .. Resolve(_wanted.Released, JobResultKind.Released),
             ],
             Failures = attempts,
-            UsesPolicy = attempts.Count > 0 && _hasPolicy && _wanted is { Attempts: null, PauseMs: null, PauseMsMax: null }
-                && broker.Supports(ClusterFeature.JobRows),
+            UsesPolicy = attempts.Count > 0 && _hasPolicy && _wanted is { Attempts: null, PauseMs: null, PauseMsMax: null },
         };
     }
 

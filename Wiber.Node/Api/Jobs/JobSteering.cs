@@ -1,7 +1,6 @@
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
@@ -79,9 +78,7 @@ internal sealed class JobSteering(MessageBroker broker, LogProposer proposer, De
             return [];
         }
 
-        string by = NameOf(request);
-        GroupOutcome outcome = (await proposer.ProposeAsync(
-            broker.Supports(ClusterFeature.JobRows) ? command with { By = by } : command, request)).Group!;
+        GroupOutcome outcome = (await proposer.ProposeAsync(command with { By = NameOf(request) }, request)).Group!;
         if (outcome.Status != GroupStatus.Steered)
         {
             throw new ProblemException(GroupProblems.Of(outcome.Status, command.Group));

@@ -4,7 +4,6 @@ using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background.Jobs;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Jobs;
@@ -25,9 +24,6 @@ internal sealed class QueueStepRunner(
                 case QueueStep.Fork fork:
                     await Task.WhenAll(fork.Sequences.Select(sequence => RunAsync(sequence, request)));
                     break;
-                case QueueStep.Validate validate:
-                    proposer.Validate(validate.Command, Caller.Of(request));
-                    break;
                 case QueueStep.Propose propose:
                     propose.Outcome = await proposer.ProposeAsync(propose.Command, request);
                     break;
@@ -38,12 +34,11 @@ internal sealed class QueueStepRunner(
         }
     }
 
-    /// <summary>Throttling is transient. An older cluster cannot record a rejection, so there the request fails.</summary>
-    private bool IsRejection(Problems.Problem problem) =>
+    /// <summary>Throttling is transient.</summary>
+    private static bool IsRejection(Problems.Problem problem) =>
         problem.Status is (>= StatusCodes.Status400BadRequest and < StatusCodes.Status500InternalServerError)
             or StatusCodes.Status507InsufficientStorage
-        && problem.Code != ProblemCode.Overloaded
-        && broker.Supports(ClusterFeature.JobControl);
+        && problem.Code != ProblemCode.Overloaded;
 
     private async Task StoreAsync(QueueStep.Store step, HttpRequest request)
     {

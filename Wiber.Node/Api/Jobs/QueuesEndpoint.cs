@@ -9,11 +9,9 @@ using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Jobs;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
-using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Jobs;
 
@@ -115,9 +113,7 @@ internal sealed class QueuesEndpoint(
                 GroupProblems.Invalid("parent and after cannot be used together; after also names the parent"));
         }
 
-        return broker.Supports(ClusterFeature.JobRows)
-            ? new RunReader(broker, clocks, Caller.Of(context.Request)).FindParent(name, waits: after is not null)
-            : throw new ProblemException(Problem.NotUpgraded(ClusterFeature.JobRows, broker.ClusterVersion));
+        return new RunReader(broker, clocks, Caller.Of(context.Request)).FindParent(name, waits: after is not null);
     }
 
     /// <summary>Runs a change that returns a warning or null, and responds with the queue.</summary>

@@ -24,7 +24,7 @@ internal sealed class ConfigsAnswer(
     private const sbyte SetInFile = 4;
     private const sbyte ByDefault = 5;
 
-    private readonly TopicConfigEdit _edit = new(broker, loop);
+    private readonly TopicConfigEdit _edit = new(loop);
 
     public async ValueTask<DescribeConfigsResponse> DescribeAsync(DescribeConfigsRequest request, KafkaCall call)
     {

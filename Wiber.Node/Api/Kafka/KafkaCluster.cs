@@ -3,7 +3,6 @@ using Wiber.Client.Configuration;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
@@ -20,7 +19,7 @@ internal sealed class KafkaCluster(
     /// <summary>Stands for no node.</summary>
     public const int NoNode = -1;
 
-    /// <summary>Both are bounded, since a cluster that is upgraded node by node has no leader for Kafka's clients for long.</summary>
+    /// <summary>With <see cref="TurnMs"/>, it bounds the wait for a leader.</summary>
     private const int Turns = 50;
 
     private const int TurnMs = 40;
@@ -163,10 +162,9 @@ internal sealed class KafkaCluster(
         : knownEpoch < leader.Epoch ? KafkaError.FencedLeaderEpoch
         : KafkaError.UnknownLeaderEpoch;
 
+    /// <summary>The leader epoch is known only once the cluster's history has begun.</summary>
     private KafkaAddress? FindLeader(ReplicaStatus status) =>
-        status.Leader is { } id && broker.Supports(ClusterFeature.KafkaClients)
-            ? addresses.KafkaAddressOf(id.Value)
-            : null;
+        status.Leader is { } id && broker.IsWritable ? addresses.KafkaAddressOf(id.Value) : null;
 
     private KafkaAddress[] AddressesOf(IEnumerable<Member> members) =>
     [

@@ -29,7 +29,7 @@ internal sealed class KafkaPort : IAsyncDisposable
         var eviction = services.Create<KafkaEviction>();
         var cluster = services.Create<KafkaCluster>(eviction);
         _metadata = services.Create<MetadataAnswer>(cluster);
-        router.Add(VersionsAnswer.Of(router, broker));
+        router.Add(VersionsAnswer.Of(router));
         SaslLogin.AddTo(router);
         services.Create<ScramCredentialsHandler>(sessions.Tokens is not null).AddTo(router);
         services.Create<AclHandler>().AddTo(router);

@@ -43,8 +43,8 @@ internal static class KafkaProblems
         { Outcome: { } outcome } => Of(outcome.Status),
         { Status: ProposalStatus.NotLeader or ProposalStatus.NoLeader or ProposalStatus.Superseded } => KafkaError.NotLeaderOrFollower,
 
-        // Surely not stored, and there is room soon.
-        { Status: ProposalStatus.Overloaded } => KafkaError.NotEnoughReplicas,
+        // Surely not stored, and a retry succeeds soon.
+        { Status: ProposalStatus.Overloaded or ProposalStatus.NotUpgraded } => KafkaError.NotEnoughReplicas,
         _ => KafkaError.RequestTimedOut,
     };
 

@@ -172,10 +172,7 @@ internal sealed class MetadataAnswer(
         }
         catch (WiberApiException exception)
         {
-            // A leader of an earlier build lets only admins make topics. It may be another one when the client asks again.
-            error = KafkaProblems.Of(exception) is var code && code == KafkaError.TopicAuthorizationFailed
-                ? KafkaError.LeaderNotAvailable
-                : ReportLimit(code, name, exception.Detail);
+            error = ReportLimit(KafkaProblems.Of(exception), name, exception.Detail);
         }
 
         // librdkafka retries only this error in metadata. After any other, it fails the topic's messages.

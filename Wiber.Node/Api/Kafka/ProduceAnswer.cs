@@ -118,9 +118,9 @@ internal sealed class ProduceAnswer(
 
         // A request that comes during an election is held, and not sent away to look for a leader that there is not.
         await leadership.WaitAsync((ulong)Math.Max(request.TimeoutMs, 0), call.Ended);
-        return !cluster.Leader.IsHere || !broker.Supports(ClusterFeature.KafkaClients)
-            ? KafkaError.NotLeaderOrFollower
-            : KafkaError.None;
+
+        // After a restore, a batch could otherwise overtake one that the replica has rejected, and its sequence would be accepted.
+        return cluster.Leader.IsHere && broker.IsWritable ? KafkaError.None : KafkaError.NotLeaderOrFollower;
     }
 
     private async ValueTask<(TopicDescription? Topic, KafkaError Error)> FindTopicAsync(string name, KafkaCall call)
@@ -184,9 +184,7 @@ internal sealed class ProduceAnswer(
             using RecordBatch batch = RecordBatch.Open(
                 data.Records ?? default, Math.Clamp(bytesLeft, 0, MessageBatchLimits.BatchBytesMax), call.Memory);
             List<PendingBatch> batches = BatchEncoder
-                .Encode(
-                    topic, data.Index, transaction.Mark(batch, numbers), batch, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
-                    broker.Supports(ClusterFeature.OverflowHeaders))
+                .Encode(topic, data.Index, transaction.Mark(batch, numbers), batch, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
                 .ConvertAll(encoded =>
                     new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, encoded))
                     {

@@ -1,6 +1,5 @@
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
@@ -13,15 +12,12 @@ namespace Wiber.Node.Api.Kafka;
 /// Gives each producer an id that no other one ever gets, on any node. They come in blocks, one entry of the log each, so nearly
 /// all are given from memory. Thread-safe.
 /// </summary>
-internal sealed class ProducerIds(MessageBroker broker, ReplicaLoop loop, LogProposer proposer, NodeAddresses addresses, PeerClient peers)
+internal sealed class ProducerIds(ReplicaLoop loop, LogProposer proposer, NodeAddresses addresses, PeerClient peers)
 {
     private readonly SemaphoreSlim _gate = new(1);
     private ProducerIdBlock _left;
 
-    /// <summary>
-    /// The next id; null if there is none now and it should be asked for again: there is no leader, it has too much to do, or the
-    /// <see cref="ClusterVersion"/> does not allow it yet.
-    /// </summary>
+    /// <summary>The next id; null if the leader cannot reserve any now, so that the client must retry.</summary>
     public async ValueTask<long?> TryNextAsync(CancellationToken cancellationToken)
     {
         await _gate.WaitAsync(cancellationToken);
@@ -50,7 +46,7 @@ internal sealed class ProducerIds(MessageBroker broker, ReplicaLoop loop, LogPro
     /// <summary>Ids for somebody else to give out; null if this node does not lead, or there are none now.</summary>
     public async Task<ProducerIdBlock?> TryReserveAsync(CancellationToken cancellationToken)
     {
-        if (loop.Status.Role != Role.Leader || !broker.Supports(ClusterFeature.KafkaClients))
+        if (loop.Status.Role != Role.Leader)
         {
             return null;
         }

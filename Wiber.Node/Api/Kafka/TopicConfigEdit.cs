@@ -3,9 +3,7 @@ using Wiber.Client.Api;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Kafka;
@@ -23,7 +21,7 @@ internal enum ConfigOperation : sbyte
 internal readonly record struct ConfigChange(string Name, string? Value, ConfigOperation Operation = ConfigOperation.Set);
 
 /// <summary>Applies Kafka's topic configs to a <see cref="TopicConfig"/>, and reads them from it.</summary>
-internal sealed class TopicConfigEdit(MessageBroker broker, ReplicaLoop loop)
+internal sealed class TopicConfigEdit(ReplicaLoop loop)
 {
     /// <summary>The value of <c>min.insync.replicas</c> unless a lower one is set.</summary>
     public int Majority => (loop.Status.Membership.Members.Count / 2) + 1;
@@ -47,11 +45,7 @@ internal sealed class TopicConfigEdit(MessageBroker broker, ReplicaLoop loop)
             string? value = Resolve(setting, change, config) is { } text ? setting.Normalize(text) : null;
             RequireSupported(setting, value);
             settings = setting.Change?.Invoke(settings, value ?? setting.Default) ?? settings;
-
-            // Until all nodes can store them, configs without effect are accepted and forgotten.
-            specified = !broker.Supports(ClusterFeature.TopicOptions) && !setting.MustBeStored(value)
-                ? specified
-                : specified.With(setting.Name, value);
+            specified = specified.With(setting.Name, value);
         }
 
         if (!specified.IsValid)

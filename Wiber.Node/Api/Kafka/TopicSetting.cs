@@ -158,9 +158,6 @@ internal sealed record TopicSetting(string Name, SettingType Type, string Defaul
 
     public static KafkaException Invalid(string problem) => new(KafkaError.InvalidConfig, problem);
 
-    /// <summary>Whether a value must be rejected, rather than dropped, while the cluster cannot store it.</summary>
-    public bool MustBeStored(string? value) => Name == TimestampType && value is not null && value != Default;
-
     /// <summary>Validates a value, and returns it in the form in which it is stored and reported.</summary>
     /// <exception cref="KafkaException">The value is invalid.</exception>
     public string Normalize(string value)

@@ -19,7 +19,7 @@ internal sealed class TopicsAnswer(
     private const sbyte SetForTopic = 1;
     private const sbyte DefaultConfig = 5;
 
-    private readonly TopicConfigEdit _edit = new(broker, loop);
+    private readonly TopicConfigEdit _edit = new(loop);
 
     public async ValueTask<CreateTopicsResponse> CreateAsync(CreateTopicsRequest request, KafkaCall call)
     {

@@ -1,6 +1,4 @@
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -15,7 +13,10 @@ internal static class VersionsAnswer
     /// <summary>Clients that know the second transaction protocol (KIP-890) use it if this feature has level 2.</summary>
     private const string TransactionFeature = "transaction.version";
 
-    public static KafkaApi Of(KafkaRouter router, MessageBroker broker)
+    /// <summary>Clients ignore features with a lower epoch than they have seen, and released nodes report this one.</summary>
+    private const long FeaturesEpoch = 3;
+
+    public static KafkaApi Of(KafkaRouter router)
     {
         return new KafkaApi(ApiVersionsRequest.ApiKey, 0, VersionMax, ClientAction.Handshake, Handle);
 
@@ -33,14 +34,10 @@ internal static class VersionsAnswer
                         ApiKey = api.Key, MinVersion = api.VersionMin, MaxVersion = api.VersionMax,
                     }),
                 ],
+                SupportedFeatures = [new() { Name = TransactionFeature, MinVersion = 1, MaxVersion = 2 }],
+                FinalizedFeatures = [new() { Name = TransactionFeature, MinVersionLevel = 2, MaxVersionLevel = 2 }],
+                FinalizedFeaturesEpoch = FeaturesEpoch,
             };
-            if (broker.Supports(ClusterFeature.Transactions))
-            {
-                response.SupportedFeatures = [new() { Name = TransactionFeature, MinVersion = 1, MaxVersion = 2 }];
-                response.FinalizedFeatures = [new() { Name = TransactionFeature, MinVersionLevel = 2, MaxVersionLevel = 2 }];
-                response.FinalizedFeaturesEpoch = ClusterFeature.Transactions.Since;
-            }
-
             return new(Task.FromResult<KafkaAnswer?>(writer => response.Write(writer, isKnown ? call.Version : (short)0)));
         }
     }

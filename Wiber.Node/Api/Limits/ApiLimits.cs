@@ -90,7 +90,7 @@ internal sealed class ClusterLimits(LimitOptions options, MessageBroker broker)
     [
         ("topics", broker.TopicCount, options.TopicsMax),
         ("partitions", broker.PartitionCount, options.PartitionsMax),
-        ("groups", broker.Groups.Count, GroupsMax),
+        ("groups", broker.Groups.Count, options.GroupsMax),
         .. broker.Groups.ListLimits(),
         .. broker.Transactions.ListLimits(),
         ("delayed_messages", broker.DelayedCount, DelayedDelivery.WaitingMax),
@@ -99,8 +99,6 @@ internal sealed class ClusterLimits(LimitOptions options, MessageBroker broker)
         ("tokens", broker.Tokens.Tokens.Count, TokenState.TokensMax),
         ("waiting_readers", broker.WaiterCount, BrokerLimits.WaitersMax),
     ];
-
-    private int GroupsMax => Math.Min(options.GroupsMax, broker.Groups.CountMax);
 
     public static bool MayCreateGroup(GroupCommand command) =>
         command is JoinGroup or ResetOffsets or CommitOffsets or CompleteRebalance or CommitClassicOffsets or UpdateKafkaMember
@@ -117,7 +115,7 @@ internal sealed class ClusterLimits(LimitOptions options, MessageBroker broker)
             DeclareQueue declare when declare.Topics.OfType<CreateTopic>().ToArray() is var created
                 && FindRefusal(created.Sum(each => each.Config.Partitions), created.Length) is { } full => full,
             GroupCommand group when MayCreateGroup(group) && IsNewGroup(group.Group) =>
-                broker.Groups.Count >= GroupsMax ? GroupProblems.TooManyGroups(GroupsMax, options.GroupsMax) : null,
+                broker.Groups.Count >= options.GroupsMax ? GroupProblems.TooManyGroups(options.GroupsMax) : null,
             _ => null,
         };
         if (refusal is not null)

@@ -67,10 +67,6 @@ internal sealed record Problem(int Status, string Code, string Detail)
         RetryAfterSeconds = 1,
     };
 
-    public static Problem NotUpgraded(Broker.ClusterFeature feature, int clusterVersion) => NotReady(
-        $"cannot use {feature.Name} because not all nodes are upgraded yet: "
-        + $"that requires cluster version {feature.Since}, not {clusterVersion}; upgrade and start all nodes, then retry");
-
     public static Problem NotReady(string detail) =>
         new(StatusCodes.Status503ServiceUnavailable, ProblemCode.NotReady, detail) { RetryAfterSeconds = 1 };
 
@@ -262,9 +258,6 @@ internal static class ProblemCode
 
     /// <summary>409: the node does not require tokens.</summary>
     public const string TokensDisabled = "tokens_disabled";
-
-    /// <summary>409: the cluster version does not allow tokens in the log.</summary>
-    public const string NotUpgraded = "not_upgraded";
 
     /// <summary>409: no node answers at the address that was given.</summary>
     public const string NodeUnreachable = "node_unreachable";

@@ -49,7 +49,8 @@ internal static class PublishProblems
         ProposalStatus.NotLeader => leadership.NotLeader(result.Leader, request),
         ProposalStatus.NoLeader => Problem.NoLeader(),
         ProposalStatus.Overloaded => Problem.Overloaded(),
-        ProposalStatus.NotUpgraded => Problem.NotReady("not all nodes are upgraded yet; upgrade and start all nodes, then retry"),
+        ProposalStatus.NotUpgraded => Problem.NotReady(
+            "the leader has not raised the cluster version yet, so nothing was stored; retry shortly, and run `wiber doctor` if this persists"),
         ProposalStatus.Superseded => Problem.NoLeader() with
         {
             Detail = "this node lost leadership before the message was committed, so the message was not stored; retry the request",
@@ -92,12 +93,6 @@ internal static class PublishProblems
             ? Problem.TooLarge(detail)
             : Problem.InvalidMessage(detail);
     }
-
-    /// <summary>A batch of version 2 is accepted only when every node of the cluster can read it.</summary>
-    public static Problem NotUpgraded() => Problem.NotReady(
-        "not all nodes are upgraded yet; until they are, payloads cannot be null, "
-        + $"keys must be text of at most {MessageBatchLimits.KeyBytesMax} bytes, "
-        + $"and header values must be text of at most {MessageBatchLimits.HeaderValueBytesMax} bytes");
 
     public static Problem MissingKey(string topic) => Problem.InvalidMessage(
         $"topic \"{topic}\" is compacted, so every message must have a key; nothing was stored");

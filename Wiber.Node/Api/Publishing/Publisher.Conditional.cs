@@ -1,7 +1,6 @@
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 
@@ -11,15 +10,9 @@ namespace Wiber.Node.Api.Publishing;
 internal sealed partial class Publisher
 {
     /// <summary>Finds the topic of a conditional message. It is never created, because it would not be compacted.</summary>
-    /// <exception cref="ProblemException">The topic or the cluster does not support conditions.</exception>
+    /// <exception cref="ProblemException">The topic does not support conditions.</exception>
     public async ValueTask<TopicDescription> FindConditionalTopicAsync(string name, CancellationToken aborted)
     {
-        if (!broker.Supports(ClusterFeature.ConditionalPublish))
-        {
-            throw new ProblemException(Problem.NotReady(
-                "conditional publishing is not available because not all nodes are upgraded yet; upgrade and start all nodes, then retry"));
-        }
-
         // The key witness comes from the applied state, and an outdated one would fail a valid condition.
         await gate.ConfirmTermAsync(aborted);
         if (broker.FindDestination(name) is { Config.Compaction: not null } known && broker.CountUnindexed(name) == 0)

@@ -76,7 +76,7 @@ internal sealed partial class Publisher(
         {
             Calendar = _calendar,
             Parent = parent,
-            DelaysInPlace = holdsJobs && broker.Supports(ClusterFeature.JobRows),
+            DelaysInPlace = holdsJobs,
         };
 
     /// <summary>Assigns an encoded message to its partition and admits it.</summary>
@@ -230,12 +230,6 @@ internal sealed partial class Publisher(
     /// <summary>Whoever is told of a delay need not think of the message any more: it is on the disks of a majority.</summary>
     private async Task<PublishResult> StoreDelayedAsync(Caller caller, TopicDescription topic, RoutedBatch batch)
     {
-        if (!broker.Supports(ClusterFeature.DelayedMessages))
-        {
-            throw new ProblemException(Problem.NotReady(
-                "delayed messages are not available because not all nodes are upgraded yet; upgrade the remaining nodes"));
-        }
-
         if (!delays.IsTimeAgreed)
         {
             throw new ProblemException(Problem.NotReady(

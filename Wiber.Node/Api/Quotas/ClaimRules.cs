@@ -2,7 +2,6 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -42,11 +41,9 @@ internal sealed class ClaimRules(MessageBroker broker, Func<IEnumerable<TokenEnt
     {
         OwnerRow? current = broker.Owners.Find(resource, name);
         kind = kind == ClaimKind.FirstUse && current is not null && IsHeldForTeam(current, owner) ? ClaimKind.Handover : kind;
-        return ClaimResource.Replaces(current, owner, kind)
-            && !(resource == OwnedResource.Topics && SharedTopics.Contains(name))
-            && broker.Supports(ClusterFeature.Owners)
-                ? new ClaimResource(owner, resource, name, kind)
-                : null;
+        return ClaimResource.Replaces(current, owner, kind) && !(resource == OwnedResource.Topics && SharedTopics.Contains(name))
+            ? new ClaimResource(owner, resource, name, kind)
+            : null;
     }
 
     /// <summary>
@@ -60,7 +57,6 @@ internal sealed class ClaimRules(MessageBroker broker, Func<IEnumerable<TokenEnt
             && (ClaimKind)current.Value is ClaimKind.Creation or ClaimKind.FirstUse
             && HasQuota(user, resource)
             && !HasQuota(current.Owner!, resource)
-            && broker.Supports(ClusterFeature.Handovers)
             && Manages(current.Owner!, resource, name);
     }
 

@@ -10,7 +10,6 @@ using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Background.Delays;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -121,13 +120,11 @@ internal sealed class QuotasEndpoint(
         await leadership.RequireAsync(context.Request);
         await gate.ConfirmAsync(context.RequestAborted);
         string owner = (string)context.Request.RouteValues["name"]!;
-        return !broker.Supports(ClusterFeature.Owners)
-                ? throw new ProblemException(Problem.NotUpgraded(ClusterFeature.Owners, broker.ClusterVersion))
-            : Usage.ListOwners().Contains(owner)
-                || authenticator!.Store.Entries.Any(token => token.Name == owner)
-                || broker.Tokens.Revoked.Any(token => token.Name == owner)
-                || (await tokenChanges.ListAsync(context.RequestAborted)).Tokens.Any(token => token.Name == owner) ? owner
-            : throw new ProblemException(TokenProblems.Unknown(AuditLog.Clean(owner)));
+        bool isKnown = Usage.ListOwners().Contains(owner)
+            || authenticator!.Store.Entries.Any(token => token.Name == owner)
+            || broker.Tokens.Revoked.Any(token => token.Name == owner)
+            || (await tokenChanges.ListAsync(context.RequestAborted)).Tokens.Any(token => token.Name == owner);
+        return isKnown ? owner : throw new ProblemException(TokenProblems.Unknown(AuditLog.Clean(owner)));
     }
 
     private Task<NodeTokens[]> AskPeersAsync(PeerTokensRequest request, CancellationToken aborted) =>
@@ -146,10 +143,10 @@ internal sealed class QuotasEndpoint(
             .Order(StringComparer.Ordinal)
             .SelectMany(name => OwnedResources.All.Select(resource => Describe(name, resource)).Append(Usage.DescribeOffsets(name)))
             .Where(row => row.Used > 0 || row.Max is not null);
-        UnconfirmedNode[] unconfirmed = NodeTokens.Unconfirmed(
-            peers.Select(peer => peer is { Problem: null, Usage: null } ? peer with { Problem = "runs an older release" } : peer));
         return context.Response.WriteAsJsonAsync(
-            new UsageReport([.. rows], unconfirmed), UsageJsonContext.Default.UsageReport, cancellationToken: context.RequestAborted);
+            new UsageReport([.. rows], NodeTokens.Unconfirmed(peers)),
+            UsageJsonContext.Default.UsageReport,
+            cancellationToken: context.RequestAborted);
 
         LimitUsage Describe(string name, OwnedResource resource) => new()
         {

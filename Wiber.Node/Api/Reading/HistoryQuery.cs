@@ -39,8 +39,8 @@ internal static class HistoryQuery
         if (broker.HistoryId is not { } current)
         {
             throw new ProblemException(Problem.NotReady(
-                "the cluster cannot verify that the reader's position belongs to it (the \"history\" parameter) until all nodes "
-                + "are upgraded and running; retry shortly"));
+                "the cluster cannot verify that the reader's position belongs to it (the \"history\" parameter) until it has "
+                + "raised its cluster version; retry shortly"));
         }
 
         bool isParent = broker.History.RestoredTo > LogIndex.Zero && history == broker.History.ParentId;

@@ -25,8 +25,8 @@ internal static class ScheduleProblems
 
     public static ProblemException OwnerHasNoAccess(string name, string owner) => new(Problem.InvalidArgument(
         $"schedule \"{name}\" cannot run, because token \"{owner}\" has expired or may not publish to its topic; "
-        + "create the schedule again to become its owner. To keep the owner, restore its right to publish or, if it has expired "
-        + $"and all nodes are upgraded, run `wiber token rotate {owner} --expires-in TIME`"));
+        + "create the schedule again to become its owner. To keep the owner, restore its right to publish or, if it has expired, "
+        + $"run `wiber token rotate {owner} --expires-in TIME`"));
 
     /// <exception cref="ProblemException">The command or the run was rejected.</exception>
     public static void RequireDone(string name, ApplyOutcome outcome)

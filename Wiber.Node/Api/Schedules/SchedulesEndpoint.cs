@@ -5,7 +5,6 @@ using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background.Delays;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Schedules;
@@ -164,10 +163,7 @@ internal sealed class SchedulesEndpoint(
         string name = (string)context.Request.RouteValues["schedule"]!;
         leadership.Require(context.Request);
         await gate.ConfirmAsync(context.RequestAborted);
-        return !ScheduleCommand.IsName(name) ? throw ScheduleProblems.InvalidName(name)
-            : !broker.Supports(ClusterFeature.Schedules)
-                ? throw new ProblemException(Problem.NotUpgraded(ClusterFeature.Schedules, broker.ClusterVersion))
-            : (name, broker.Schedules.Find(name));
+        return ScheduleCommand.IsName(name) ? (name, broker.Schedules.Find(name)) : throw ScheduleProblems.InvalidName(name);
     }
 
     /// <summary>Finds a schedule that the caller may change. A denial would name the topic, so a hidden schedule counts as unknown.</summary>

@@ -180,9 +180,7 @@ internal sealed class Authenticator(
 
     /// <summary>An operator must be able to inspect and repair a cluster that has lost its majority.</summary>
     private bool IsForRecovery(TokenEntry entry, TokenRecovery? recovery) =>
-        recovery is not null
-        && (recovery.IsFileOnly || entry.Rights.IsUnrestricted)
-        && State.IsBackedByFile(entry, store.FileEntries);
+        recovery is not null && entry.Rights.IsUnrestricted && State.IsBackedByFile(entry, store.FileEntries);
 
     private async Task RefreshAsync()
     {

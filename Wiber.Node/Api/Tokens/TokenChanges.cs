@@ -27,11 +27,6 @@ internal sealed class TokenChanges(
 {
     private const int AttemptsMax = 16;
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
-
-    /// <summary>A new cluster raises its version just after its first election.</summary>
-    private static readonly TimeSpan VersionTimeout = TimeSpan.FromSeconds(2);
-
     private Authenticator Tokens => authenticator ?? throw new ProblemException(TokenProblems.Disabled());
 
     private int MemberCount => loop.Status.Membership.Members.Count;
@@ -261,15 +256,7 @@ internal sealed class TokenChanges(
             throw new ProblemException(Problem.NoLeader());
         }
 
-        long start = Stopwatch.GetTimestamp();
-        while (!broker.Supports(ClusterFeature.ReplicatedTokens) && Stopwatch.GetElapsedTime(start) < VersionTimeout)
-        {
-            await Task.Delay(PollInterval, aborted);
-        }
-
-        return !broker.Supports(ClusterFeature.ReplicatedTokens)
-            ? throw new ProblemException(TokenProblems.NotUpgraded())
-            : nodes;
+        return nodes;
     }
 
     /// <summary>Returns the tokens of all members once they enforce an entry, this node's first.</summary>
@@ -323,7 +310,7 @@ internal sealed class TokenChanges(
         {
             return await tokenPeers.ForwardAsync(leader, command, aborted) switch
             {
-                null => throw new ProblemException(TokenProblems.NotUpgraded()),
+                null => throw new ProblemException(TokenProblems.Disabled("the leader")),
                 { Code: { } code } failed => throw new ProblemException(new Problem(failed.Status, code, failed.Detail ?? code)),
                 var outcome => ((ApplyStatus)outcome.Status, new LogIndex(outcome.Index)),
             };

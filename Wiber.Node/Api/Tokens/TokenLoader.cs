@@ -1,6 +1,5 @@
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Background;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -76,21 +75,16 @@ internal sealed class TokenLoader(MessageBroker broker, ReplicaLoop loop, ReadGa
     private TokenRecovery ReadLog()
     {
         TokenState logged = broker.Tokens;
-        bool isFileOnly = broker.AppliedIndex > LogIndex.Zero && !broker.Supports(ClusterFeature.ReplicatedTokens);
         foreach ((LogIndex index, BrokerCommand command) in broker.ReadUnappliedCommands(loop.Status.LastIndex))
         {
             logged = command is TokenCommand change ? change.Change(logged, index).State : logged;
-            isFileOnly &= command is not RaiseVersion raise || !ClusterFeature.ReplicatedTokens.IsIn(raise.Version);
         }
 
-        return new TokenRecovery(logged, new HashSet<string>(), isFileOnly);
+        return new TokenRecovery(logged, new HashSet<string>());
     }
 }
 
 /// <summary>What a node without a majority knows about tokens, beyond its own state.</summary>
 /// <param name="Logged">The tokens at the end of its log.</param>
 /// <param name="Revoked">The hashes that its log or a peer has as revoked.</param>
-/// <param name="IsFileOnly">
-/// Whether the cluster's version is too old for revocations, so that the token file alone decides.
-/// </param>
-internal sealed record TokenRecovery(TokenState Logged, IReadOnlySet<string> Revoked, bool IsFileOnly);
+internal sealed record TokenRecovery(TokenState Logged, IReadOnlySet<string> Revoked);

@@ -38,7 +38,7 @@ internal sealed class TokenPeers(NodeId self, ReplicaLoop loop, NodeAddresses ad
             PeerTokens? response = addresses.Of(name, member) is [var address, ..]
                 ? await client.GetTokensAsync(address.Peers, request, timeout.Token)
                 : null;
-            return response is null ? new(name, "runs an older release, or does not require tokens")
+            return response is null ? new(name, "does not require tokens")
                 : response.Cluster != addresses.Cluster || response.Node != name
                     ? new(name, "another node responds at its address")
                 : new(name, response.AppliedIndex < request.AppliedIndexMin ? "has not applied the change yet" : null)

@@ -1,5 +1,4 @@
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Api.Tokens;
@@ -16,18 +15,10 @@ internal static class TokenProblems
         "this node cannot verify the API token until it reaches a majority of the nodes; retry, "
         + "or use an admin token from the node's token file (`wiber token create NAME --role admin --in-file`)");
 
-    public static Problem Disabled() => new(
+    public static Problem Disabled(string node = "this node") => new(
         StatusCodes.Status409Conflict,
         ProblemCode.TokensDisabled,
-        "this node does not require tokens; set [security] tokens = \"api-tokens\" in cluster.toml and restart it");
-
-    public static Problem NotUpgraded(TokenCommand? command = null) => new(
-        StatusCodes.Status409Conflict,
-        ProblemCode.NotUpgraded,
-        command is RotateToken ? Client.Api.TokenRotation.NotUpgraded
-        : command is PutToken { FileHashes.Count: > 0 } put
-            ? $"token \"{put.Entry.Name}\" is in a token file, so its password cannot change until all nodes are upgraded"
-        : "tokens cannot be stored in the cluster until all nodes are upgraded; upgrade and start them, or use the token file");
+        $"{node} does not require tokens; set [security] tokens = \"api-tokens\" in cluster.toml and restart it");
 
     public static Problem Reused() => Problem.InvalidArgument("this token has been used before; generate a new one");
 

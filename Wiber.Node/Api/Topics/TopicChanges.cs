@@ -82,10 +82,7 @@ internal sealed class TopicChanges(
             if (isDryRun)
             {
                 proposer.Validate(command, caller);
-                return broker.Supports(ClusterFeature.CompactionChanges) || known.Config.AllowsCompactionOf(
-                    command.Config, known.Partitions.All(each => each.FirstOffset == each.EndOffset))
-                    ? known
-                    : throw new ProblemException(TopicProblems.CompactionFixed(known));
+                return known;
             }
 
             ApplyOutcome outcome = await proposer.ProposeAsync(command, caller);
@@ -239,10 +236,6 @@ internal static class TopicProblems
         ProblemCode.UnknownMessage,
         $"there is no message at offset {offset} of partition {partition} of topic \"{topic}\"");
 
-    public static Problem CompactionFixed(TopicDescription topic) => Problem.InvalidArgument(
-        $"compaction cannot be {(topic.Config.Compaction is null ? "enabled" : "disabled")} for topic \"{topic.Name}\" "
-        + "until all nodes are upgraded; upgrade the remaining nodes");
-
     /// <summary>Why a command came to nothing.</summary>
     public static Problem Of(ApplyOutcome outcome, string topic, int partition = 0, long offset = 0) => outcome.Status switch
     {
@@ -255,7 +248,6 @@ internal static class TopicProblems
             StatusCodes.Status409Conflict,
             ProblemCode.TooManyDeleted,
             "the cluster has reached its limit of individually deleted messages; retry after retention has removed some of them"),
-        ApplyStatus.CompactionFixed => CompactionFixed(outcome.TopicDescription!),
         ApplyStatus.FewerPartitions => InvalidSettings("the partition count of a topic can only be increased"),
         _ => throw new InvariantException($"internal error: unexpected result of a topic change: {outcome.Status}"),
     };

@@ -8,8 +8,8 @@ using Wiber.Node.Replica;
 namespace Wiber.Node.Background.Bootstrap;
 
 /// <summary>
-/// On the leader, raises the <see cref="ClusterVersion"/> as soon as every member has said that it knows the newer one. A member
-/// that is away has said nothing: it may come back with an older build.
+/// On the leader, raises the <see cref="ClusterVersion"/>. It raises it to <see cref="ClusterVersion.Baseline"/> at once, because an
+/// older peer is rejected. A later version needs every member to announce it: one that is down may return with release 0.8.0.
 /// </summary>
 internal sealed class VersionRaiser(MessageBroker broker, Func<ReplicaStatus> status, Func<int> allowedVersion, ILogger logger)
     : IBackgroundTask
@@ -27,22 +27,14 @@ internal sealed class VersionRaiser(MessageBroker broker, Func<ReplicaStatus> st
     public static int AllowedBy(ushort messageVersion) => messageVersion switch
     {
         >= MessageVersion.DeadlineReasons => ClusterVersion.DeadlineReasons,
-        >= MessageVersion.JobConditions => ClusterVersion.JobConditions,
-        >= MessageVersion.JobRows => ClusterVersion.JobRows,
-        >= MessageVersion.JobRecords => ClusterVersion.JobRecords,
-        >= MessageVersion.Clocks => ClusterVersion.Clocks,
-        >= MessageVersion.Schedules => ClusterVersion.Schedules,
-        >= MessageVersion.Conditions => ClusterVersion.Conditions,
-        >= MessageVersion.Archive => ClusterVersion.Archive,
-        >= MessageVersion.Kafka => ClusterVersion.Kafka,
-        _ => ClusterVersion.First,
+        _ => ClusterVersion.Baseline,
     };
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         IntervalMs = broker.ClusterVersion < ClusterVersion.Newest ? ActiveIntervalMs : IdleIntervalMs;
-        int version = status().Role == Role.Leader ? allowedVersion() : ClusterVersion.First;
-        if (version <= broker.ClusterVersion)
+        int version = allowedVersion();
+        if (status().Role != Role.Leader || version <= broker.ClusterVersion)
         {
             yield break;
         }
@@ -53,9 +45,7 @@ internal sealed class VersionRaiser(MessageBroker broker, Func<ReplicaStatus> st
         if (batch.Results is [{ Outcome.Status: ApplyStatus.VersionRaised }])
         {
             logger.LogInformation(
-                "VERSION -> raised the cluster version to {Version}, which all nodes support; "
-                + "nodes that run an older version of Wiber cannot join",
-                version);
+                "VERSION -> raised the cluster version to {Version}; nodes that do not support it cannot join", version);
         }
     }
 }

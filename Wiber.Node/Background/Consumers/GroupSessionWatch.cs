@@ -1,4 +1,3 @@
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.State;
@@ -35,9 +34,7 @@ internal sealed class GroupSessionWatch(MessageBroker broker, GroupSessions sess
 
             // Waiting for a slow commit would look like a pause of the process. If a proposal fails, a later round repeats it.
             _leaves = expired;
-            BrokerCommand[] commands = broker.Supports(ClusterFeature.SilenceReports) && sessions.TakeReport() is { } report
-                ? [.. expired, report]
-                : [.. expired];
+            BrokerCommand[] commands = sessions.TakeReport() is { } report ? [.. expired, report] : [.. expired];
             _removal = new ProposalBatch(ProposalBatch.Encode(commands)) { IsDetached = true };
             yield return _removal;
         }

@@ -1,6 +1,5 @@
 using Wiber.Client.Api;
 using Wiber.Node.Background.DiskSpace;
-using Wiber.Node.Background.Legacy;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
@@ -36,7 +35,6 @@ internal sealed class DelayedDeliveryJob(
     private readonly DelaySchedule _schedule = new(broker, delays.Tally);
     private readonly DelayedWork _work = new(broker, delays.Tally);
     private readonly WaitingMessages _waiting = new(broker);
-    private readonly DelayRenewal _renewal = new(broker);
     private readonly ScheduleRewind _rewind = new(broker, delays, logger);
     private readonly DueSchedules _recurring = new(broker, disk, mustWait ?? (_ => false), logger);
     private (string Queue, long DueUs)[] _delayedJobs = [];
@@ -66,7 +64,7 @@ internal sealed class DelayedDeliveryJob(
         bool isReady;
         try
         {
-            _delayedJobs = status().Role == Role.Leader && broker.Supports(ClusterFeature.JobRows) ? broker.Jobs.ListNextDelays() : [];
+            _delayedJobs = status().Role == Role.Leader ? broker.Jobs.ListNextDelays() : [];
 
             // Checked first, so that the schedule includes every entry that the check waits for.
             isReady = status().Role == Role.Leader
@@ -98,7 +96,7 @@ internal sealed class DelayedDeliveryJob(
         }
 
         _needsRetry = !isReady || status().Term != _ledTerm;
-        foreach (ProposalBatch batch in _needsRetry ? [] : Plan(nowMs))
+        foreach (ProposalBatch batch in _needsRetry ? [] : Plan())
         {
             yield return batch;
             if (!batch.IsApplied)
@@ -126,14 +124,14 @@ internal sealed class DelayedDeliveryJob(
         }
 
         return _ledTerm == term
+            && broker.IsWritable
             && broker.AppliedIndex >= LogIndex.Min(_inDoubtThrough, status().LastIndex)
             && delays.IsTimeAgreed;
     }
 
-    private IEnumerable<ProposalBatch> Plan(long nowMs)
+    private IEnumerable<ProposalBatch> Plan()
     {
-        IEnumerable<ProposalBatch> deliveries =
-            _schedule.NextDueUs is not null && disk.HasReserve ? _renewal.Run(nowMs).Concat(Deliver()) : [];
+        IEnumerable<ProposalBatch> deliveries = _schedule.NextDueUs is not null && disk.HasReserve ? Deliver() : [];
         return deliveries.Concat(disk.HasReserve ? _rewind.Run(_ledTerm) : []).Concat(_recurring.Run(delays.Now)).Concat(DropOrphans())
             .Concat(WakeJobs());
     }

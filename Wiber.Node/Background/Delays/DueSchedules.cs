@@ -1,6 +1,5 @@
 using Wiber.Client.Api;
 using Wiber.Node.Background.DiskSpace;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Schedules;
@@ -19,8 +18,7 @@ internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<S
     private long _retryUs;
 
     /// <summary>When the next schedule is due; null if there is none.</summary>
-    public long? NextDueUs =>
-        broker.Schedules.NextDueUs is { } dueUs && broker.Supports(ClusterFeature.Schedules) ? Math.Max(dueUs, _retryUs) : null;
+    public long? NextDueUs => broker.Schedules.NextDueUs is { } dueUs ? Math.Max(dueUs, _retryUs) : null;
 
     public IEnumerable<ProposalBatch> Run(CalendarTime now)
     {

@@ -10,7 +10,7 @@ namespace Wiber.Node.Background.DiskSpace;
 /// </summary>
 /// <remarks>
 /// The majority with the most space limits the budget, because it must be able to store the entry that deletes a topic. The other
-/// voters fall behind when they run short. One that cannot do so safely limits the budget too, until its reserve is gone.
+/// voters fall behind when they run short.
 /// </remarks>
 internal sealed class DiskBudget(SpaceLedger? space = null)
 {
@@ -32,9 +32,6 @@ internal sealed class DiskBudget(SpaceLedger? space = null)
     /// headroom.
     /// </summary>
     public VoterDisk? Local { private get; set; }
-
-    /// <summary>Overrides the voters' reports, because a rebuilt voter does not know the cluster version until it has caught up.</summary>
-    public bool AllCanFallBehind { private get; set; }
 
     /// <summary>The voter whose disk makes this node reject producers; null while it accepts them.</summary>
     public VoterDisk? FullDisk => _isRejecting ? _limit?.Voter : null;
@@ -92,9 +89,8 @@ internal sealed class DiskBudget(SpaceLedger? space = null)
             .. voters
                 .Select(voter => voter with { LagBytes = voter.Disk is { } disk ? CountLag(disk, logBytes, _reachedSince[voter.Id]) : 0 })
                 .OrderBy(voter => (voter.Disk is { IsExhausted: true }, voter.IsFarBehind(logBytes), -BytesLeft(voter)))
-                .Where((voter, rank) => voter.HasLimit
-                    && (rank < majority
-                        || (!AllCanFallBehind && voter.Disk is { CanFallBehind: false, IsExhausted: false } or { IsRecovering: true }))),
+                .Take(majority)
+                .Where(voter => voter.HasLimit),
         ];
         if (limiting.MinBy(BytesLeft) is not { Disk: { } tightest } voter)
         {
@@ -144,7 +140,7 @@ internal sealed class DiskBudget(SpaceLedger? space = null)
 
 /// <summary>A voter and its latest report.</summary>
 /// <param name="Id">The voter.</param>
-/// <param name="Disk">Null if it has sent none, like the releases without a reserve.</param>
+/// <param name="Disk">Null if no request for it has succeeded lately.</param>
 /// <param name="LagBytes">The space that <see cref="DiskBudget"/> counts for the entries that the voter has not applied yet.</param>
 internal sealed record VoterDisk(NodeId Id, PeerDisk? Disk, long LagBytes = 0)
 {

@@ -16,8 +16,7 @@ internal sealed class DiskQuorum(PeerDisk own, IReadOnlyList<VoterDisk> others, 
     public bool IsUnreliable(NodeId peer) => others.Any(voter => voter.Id == peer && voter.Disk is { IsUnreliable: true });
 
     /// <summary>Whether producers must stop when this node has no headroom.</summary>
-    public bool LimitsProducers => !own.IsExhausted
-        && (!own.CanFallBehind || others.Count(voter => HasSpace(voter, 0) && !voter.IsFarBehind(_logBytes)) < majority);
+    public bool LimitsProducers => !own.IsExhausted && others.Count(voter => HasSpace(voter, 0) && !voter.IsFarBehind(_logBytes)) < majority;
 
     /// <summary>The space that the readable messages take on the voter that has applied the most; null if it is unknown.</summary>
     public long? LiveBytes => others.Where(voter => voter.Disk?.LogBytes == _logBytes).Min(voter => voter.Disk!.LiveBytes);

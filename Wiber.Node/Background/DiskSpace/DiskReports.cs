@@ -33,10 +33,7 @@ internal sealed class DiskReports(DiskWatchParts parts)
         }
     }
 
-    /// <summary>
-    /// Returns null for a voter that is unreachable or was never polled. One without a report counts as able to write, which suits
-    /// a release that sends none.
-    /// </summary>
+    /// <summary>Returns null for a voter that is unreachable or was never polled. One without a report counts as able to write.</summary>
     public VoterDisk? Find(NodeId id) =>
         _peers.GetValueOrDefault(id) is { WasPolled: true } peer && parts.IsConnected(id) ? new VoterDisk(id, peer.Report?.Disk) : null;
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Wiber.Node.Background.Archiving;
 using Wiber.Node.Background.Health;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -107,7 +106,6 @@ internal sealed class DiskWatch(DiskWatchParts parts, DiskBudget budget, ILogger
         int majority = (all.Count / 2) + 1;
         long unapplied = status.LastIndex > parts.Broker.AppliedIndex ? status.UnappliedBytes : 0;
         bool isBallastLow = self.Disk!.IsExhausted && parts.Space.IsBallastLow;
-        budget.AllCanFallBehind = ClusterFeature.LaggingVoters.IsIn(parts.Broker.ClusterVersion);
         budget.Update(voters, majority, parts.Broker.LogBytes + unapplied, isBallastLow, isLeader);
         var quorum = new DiskQuorum(self.Disk, [.. voters.Where(voter => voter.Id != parts.Self)], majority);
         _quorum = quorum;

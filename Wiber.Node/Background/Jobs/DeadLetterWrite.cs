@@ -41,13 +41,7 @@ internal sealed class DeadLetterWrite(MessageBroker broker, FailedMessage failed
     {
         var check = new QueueStep.CheckTopic(deadTopic, WriteKind.Letter);
         yield return check;
-        string? rejection = check.Rejection ?? FindRejection(deadTopic, broker.FindConfig(deadTopic));
-        if (rejection is not null && !broker.Supports(ClusterFeature.JobControl))
-        {
-            yield return new QueueStep.Reject(rejection);
-        }
-
-        report(rejection);
+        report(check.Rejection ?? FindRejection(deadTopic, broker.FindConfig(deadTopic)));
     }
 
     /// <summary>The position of the message's letter, if an earlier request has stored it.</summary>
@@ -117,12 +111,6 @@ internal sealed class DeadLetterWrite(MessageBroker broker, FailedMessage failed
                     yield break;
                 }
             }
-        }
-
-        // An older cluster cannot record a rejection.
-        if (!broker.Supports(ClusterFeature.JobControl))
-        {
-            yield return new QueueStep.Reject(rejection);
         }
 
         Outcome = Outcome with { Error = Outcome.Error ?? $"cannot store the dead letter in topic \"{topic}\": {rejection}" };

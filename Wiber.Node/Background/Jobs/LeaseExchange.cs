@@ -1,6 +1,5 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
@@ -301,17 +300,12 @@ internal sealed class LeaseExchange
         }
     }
 
-    private JobResult ToResult(JobId id, LetterOutcome letter)
+    private JobResult ToResult(JobId id, LetterOutcome letter) => letter switch
     {
-        bool hasJobControl = _broker.Supports(ClusterFeature.JobControl);
-        return letter switch
-        {
-            { Position: not null } =>
-                new JobResult(id, 1, JobResultKind.DeadLettered) { Letter = hasJobControl ? letter.FindId(_broker) : null },
-            { Error: { } error } => new JobResult(id, 1, JobResultKind.LetterRejected) { Error = JobNote.Shorten(error) },
-            _ => new JobResult(id, 1, hasJobControl ? JobResultKind.Removed : JobResultKind.Acknowledged),
-        };
-    }
+        { Position: not null } => new JobResult(id, 1, JobResultKind.DeadLettered) { Letter = letter.FindId(_broker) },
+        { Error: { } error } => new JobResult(id, 1, JobResultKind.LetterRejected) { Error = JobNote.Shorten(error) },
+        _ => new JobResult(id, 1, JobResultKind.Removed),
+    };
 
     private FailedMessage Describe(string topic, JobId id, string? reason, int attempts) =>
         FailedMessage.Of(_poll.Group, topic, id, reason, attempts);

@@ -96,9 +96,15 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
             : config.DeletesFinished && RetentionMs is null ? QueueStart.LatestKeepingEarlier
             : QueueStart.Latest;
         var declare = new DeclareQueue(queue, policy, start);
-        foreach (QueueStep step in Propose(declare, PlanTopics(new QueueTopics(policy.Topic))))
+        var propose = new QueueStep.Propose(declare with { Topics = PlanTopics(new QueueTopics(policy.Topic)) });
+        yield return propose;
+        if (propose.Outcome!.Group is { } declared)
         {
-            yield return step;
+            Status = declared.Status;
+        }
+        else
+        {
+            TopicFailure = propose.Outcome;
         }
 
         // The limit is last, because it would create the queue of a rejected declaration.
@@ -113,34 +119,6 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
         Warning = RunsExisting == true && read.Length > 0
             ? $"queue {queue} already existed and keeps its position; to run earlier messages, reset it to earliest"
             : DescribeSkipped(declare);
-    }
-
-    private IEnumerable<QueueStep> Propose(DeclareQueue declare, TopicConfigCommand[] topics)
-    {
-        BrokerCommand[] commands = [declare with { Topics = topics }];
-        if (!broker.Supports(ClusterFeature.JobRows))
-        {
-            // An older cluster needs an entry for each topic, so at least a missing right must not leave some of them behind.
-            commands = [.. topics, declare];
-            foreach (BrokerCommand command in topics.Prepend<BrokerCommand>(declare))
-            {
-                yield return new QueueStep.Validate(command);
-            }
-        }
-
-        foreach (QueueStep.Propose propose in commands.Select(command => new QueueStep.Propose(command)))
-        {
-            yield return propose;
-            if (propose.Outcome!.Group is { } group)
-            {
-                Status = group.Status;
-            }
-            else if (propose.Outcome.Status is not (ApplyStatus.TopicCreated or ApplyStatus.TopicAltered))
-            {
-                TopicFailure = propose.Outcome;
-                yield break;
-            }
-        }
     }
 
     /// <summary>Returns only the commands that are still needed, so a request that was interrupted can be repeated.</summary>

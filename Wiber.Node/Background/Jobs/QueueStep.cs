@@ -20,9 +20,6 @@ internal abstract record QueueStep
     /// <summary>Runs sequences concurrently, so that their entries share a round of replication.</summary>
     public sealed record Fork(IEnumerable<IEnumerable<QueueStep>> Sequences) : QueueStep;
 
-    /// <summary>Checks that a command would be admitted.</summary>
-    public sealed record Validate(BrokerCommand Command) : QueueStep;
-
     public sealed record Propose(BrokerCommand Command) : QueueStep
     {
         public ApplyOutcome? Outcome { get; set; }

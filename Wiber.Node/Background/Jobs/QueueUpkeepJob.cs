@@ -1,5 +1,4 @@
 using Wiber.Node.Background.Retention;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateMachine;
 
@@ -19,8 +18,7 @@ internal sealed class QueueUpkeepJob(RetentionParts parts) : IBackgroundTask
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         MessageBroker broker = parts.Broker;
-        foreach ((string queue, int[] topics)
-            in parts.IsLeader && broker.Supports(ClusterFeature.JobRows) ? broker.Jobs.ListWithRows() : [])
+        foreach ((string queue, int[] topics) in parts.IsLeader ? broker.Jobs.ListWithRows() : [])
         {
             long retentionMs = broker.Jobs.FindPolicy(queue) is { } policy ? broker.FindConfig(policy.Topic)?.RetentionMs ?? 0 : 0;
             var command = new MaintainQueue(queue) { ExpiredUs = Math.Max(1, parts.Ages.FindExpired(Math.Max(AgeMsMin, retentionMs)).Us) };

@@ -2,7 +2,6 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
@@ -40,9 +39,7 @@ internal sealed class RecordWrite(MessageBroker broker, ExchangeJobs command, IR
             broker.Jobs.TryFindJobs(command.Group, jobs => jobs.Find(id), out FoundJob found)
                 && found.State?.Holder == command.Member;
 
-        HashSet<JobId> done = broker.Supports(ClusterFeature.JobRows)
-            ? [.. command.Results.Where(result => result.Kind == JobResultKind.Acknowledged).SelectMany(ListJobs)]
-            : [];
+        HashSet<JobId> done = [.. command.Results.Where(result => result.Kind == JobResultKind.Acknowledged).SelectMany(ListJobs)];
         return
             from ofTopic in outputs.GroupBy(output => output.Job.Topic)
             let topic = broker.FindDestination(ofTopic.Key)

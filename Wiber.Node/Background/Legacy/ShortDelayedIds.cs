@@ -1,6 +1,5 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
@@ -9,8 +8,8 @@ using Wiber.Node.Raft;
 namespace Wiber.Node.Background.Legacy;
 
 /// <summary>
-/// Before <see cref="ClusterFeature.TimestampedDelayedIds"/>, the generated id of a delayed message was shorter. A message keeps
-/// that id if a delivery or a <see cref="DelayRenewal"/> has already used it, so that a repeated delivery is a duplicate.
+/// Before cluster version 3, the generated id of a delayed message was shorter, and the leader renewed a waiting message by copying it. A
+/// message keeps that id if a delivery or a renewal has already used it, so that a repeated delivery is a duplicate.
 /// </summary>
 internal sealed class ShortDelayedIds(MessageBroker broker)
 {

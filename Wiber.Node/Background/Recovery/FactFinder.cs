@@ -141,7 +141,7 @@ internal sealed class FactFinder(RecoveryParts parts)
     private List<LogEntry>? FetchPage(PeerLogRequest request, Survey survey) => request.Checksum is not { } checksum
         ? null
         : survey.Asked
-            .Where(node => survey.Responses.Any(each => each.Id.Value == NameOf(node) && !each.Is(PeerTraits.OlderRelease)))
+            .Where(node => survey.Responses.Any(each => each.Id.Value == NameOf(node)))
             .SelectMany(node => parts.Ask([node], request).Select(response => response.Entries))
             .Prepend(ReadEntries(request))
             .Select(page => IntactEntries.TakeChain(page.TakeWhile(entry => entry.Index > request.After), request.At, checksum))

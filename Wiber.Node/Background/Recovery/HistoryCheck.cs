@@ -45,7 +45,7 @@ internal sealed class HistoryCheck(NodeId self, LogStore log, MessageBroker brok
     /// <summary>Returns false only for a proven difference, and null if the leader did not respond as one.</summary>
     private bool? Compare(Member leader, LogIndex index, Term term)
     {
-        if (Ask(leader, index) is not { } other || !other.Is(PeerTraits.Leader) || (other.Term < term && !other.Is(PeerTraits.OlderRelease)))
+        if (Ask(leader, index) is not { } other || !other.Is(PeerTraits.Leader) || other.Term < term)
         {
             return null;
         }

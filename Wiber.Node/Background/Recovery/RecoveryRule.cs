@@ -106,11 +106,6 @@ internal static class RecoveryRule
                 : ResolveConflict(facts, gap.After.Index);
         }
 
-        if (RepairAmongOlderReleases(survey, gap) is { } action)
-        {
-            return action;
-        }
-
         if (facts.Fetched is not null || facts.IsGapTooLarge || HasNoSource(survey))
         {
             return RebuildIfSafe(facts);
@@ -141,21 +136,6 @@ internal static class RecoveryRule
         Survey survey = facts.Survey;
         bool hasSource = survey.Peers.Any(each => each.Is(PeerTraits.Complete) && each.End.Index >= survey.Self.Committed.Index);
         return (survey.FindWitness() ?? (hasSource ? survey.Longest : null)) is { } bound ? new Relist(bound.End.Index) : RebuildIfSafe(facts);
-    }
-
-    /// <summary>Older releases supply no entries, so these cases end as they did before the upgrade.</summary>
-    private static RecoveryAction? RepairAmongOlderReleases(Survey survey, LogGap gap)
-    {
-        PeerLog self = survey.Self;
-        if (self.IsOnlyTorn && FindSettledLeader(survey) is { } leader && leader.Is(PeerTraits.OlderRelease) && leader.Lists(self.Id))
-        {
-            return new Cut(gap, self.Possible);
-        }
-
-        // This only closes the leader's files. It decides again after the others have elected a successor.
-        IReadOnlyList<NodeId> voters = self.Members.Membership.Voters;
-        int older = survey.Responses.Count(each => voters.Contains(each.Id) && each.Is(PeerTraits.OlderRelease | PeerTraits.Healthy));
-        return self.Is(PeerTraits.Leader) && older > voters.Count / 2 ? new Rebuild() : null;
     }
 
     private static bool Differs(LogReset? other, GapEnd own) => other is not null && own.Checksum is { } checksum && other.Link.Checksum != checksum;
@@ -191,9 +171,8 @@ internal static class RecoveryRule
         .OfType<LogReset>()
         .MinBy(start => start.Link.Index);
 
-    /// <summary>Whether waiting for a copy is pointless: the node is alone, or the leader cannot or will not supply one.</summary>
-    private static bool HasNoSource(Survey survey) => survey.Asked.Count == 0
-        || (FindSettledLeader(survey) is { } leader && (leader.Is(PeerTraits.OlderRelease) || !leader.Lists(survey.Self.Id)));
+    /// <summary>Whether waiting for a copy is pointless: the node is alone, or the leader will not supply one.</summary>
+    private static bool HasNoSource(Survey survey) => survey.Asked.Count == 0 || FindSettledLeader(survey)?.Lists(survey.Self.Id) == false;
 
     private static RecoveryAction ResolveConflict(RecoveryFacts facts, LogIndex agreed) =>
         facts.AcceptedLoss == agreed ? new Rebuild() : RecoveryText.Conflict(facts.Survey.Self.Id, agreed);

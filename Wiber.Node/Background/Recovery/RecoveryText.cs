@@ -59,10 +59,7 @@ internal static class RecoveryText
 
     private static string Accept(NodeId self, LogIndex after) => $"run `wiber node accept-loss {self} --after {after}`";
 
-    private static string ListMissing(Survey survey) => string.Join(
-        ", ", survey.Missing.Select(name => survey.Responses.Any(each => each.Id.Value == name) ? $"the upgrade of {name}" : name));
-
-    private static string WayOut(Survey survey, string command) => ListMissing(survey) is { Length: > 0 } missing
+    private static string WayOut(Survey survey, string command) => string.Join(", ", survey.Missing) is { Length: > 0 } missing
         ? $"It is waiting for {missing}. If that data is gone for good, {command}"
         : $"If no intact copy can be brought back, {command}";
 }

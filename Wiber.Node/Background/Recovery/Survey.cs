@@ -10,7 +10,7 @@ namespace Wiber.Node.Background.Recovery;
 internal sealed record Survey(PeerLog Self, IReadOnlyList<Member> Asked, IReadOnlyList<PeerLog> Responses)
 {
     /// <summary>The responses that describe a log of this cluster.</summary>
-    public IEnumerable<PeerLog> Peers => Responses.Where(each => !each.Is(PeerTraits.OlderRelease) && each.SharesClusterWith(Self));
+    public IEnumerable<PeerLog> Peers => Responses.Where(each => each.SharesClusterWith(Self));
 
     /// <summary>A leader that is at least as recent as every leader to which this node has acknowledged entries.</summary>
     public PeerLog? Leader => Peers.Where(each => each.Is(PeerTraits.Leader) && each.Term >= Self.Term).MaxBy(each => each.Term);
@@ -73,6 +73,5 @@ internal sealed record Survey(PeerLog Self, IReadOnlyList<Member> Asked, IReadOn
     public LogReset? FindTrustedBase() =>
         Peers.FirstOrDefault(each => each.Base?.Link.Index <= each.Committed.Index)?.Base ?? FindWitness()?.Base;
 
-    private PeerLog? Find(string name) =>
-        Responses.Prepend(Self).FirstOrDefault(each => each.Id.Value == name && !each.Is(PeerTraits.OlderRelease));
+    private PeerLog? Find(string name) => Responses.Prepend(Self).FirstOrDefault(each => each.Id.Value == name);
 }

@@ -4,14 +4,14 @@ using Wiber.Node.Raft;
 
 namespace Wiber.Node.Background.Retention;
 
-/// <summary>On the leader of a cluster with an archive, enforces the limits that apply to all topics together.</summary>
+/// <summary>On the leader, enforces the limits that apply to all topics together.</summary>
 internal sealed class LogRetentionJob(RetentionParts parts) : IBackgroundTask
 {
     public string Name => "log_retention";
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        if (!parts.IsLeader || !parts.Broker.HasArchive)
+        if (!parts.IsLeader)
         {
             yield break;
         }

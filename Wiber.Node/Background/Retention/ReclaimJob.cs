@@ -18,7 +18,7 @@ internal sealed class ReclaimJob(RetentionParts parts) : IBackgroundTask
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        if (!parts.IsLeader || !parts.Broker.HasArchive)
+        if (!parts.IsLeader)
         {
             yield break;
         }

@@ -2,8 +2,6 @@ using Wiber.Node.Background.Backups;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Background.Jobs.Legacy;
-using Wiber.Node.Background.Legacy;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.StateMachine;
@@ -21,9 +19,6 @@ internal sealed record RetentionParts(
     public required Func<ReplicaStatus> Status { get; init; }
 
     public required Func<RetentionLimits> Limits { get; init; }
-
-    /// <summary>Syncs the state store, and returns the last entry whose state is durable.</summary>
-    public required Func<LogIndex> FlushState { get; init; }
 
     /// <inheritdoc cref="Archiving.LogRelease.Removable"/>
     public required Func<LogIndex> Archived { get; init; }
@@ -43,9 +38,6 @@ internal sealed record RetentionParts(
     /// <inheritdoc cref="StorageThread.RequestRemovePrefix"/>
     public required Action<LogIndex> RequestRemovePrefix { get; init; }
 
-    /// <inheritdoc cref="Digests.DigestJob.IsConfirmed"/>
-    public required Func<bool> IsStateConfirmed { get; init; }
-
     /// <inheritdoc cref="Digests.DigestJob.IsTopicConfirmed"/>
     public required Func<int, bool> IsTopicConfirmed { get; init; }
 
@@ -56,7 +48,8 @@ internal sealed record RetentionParts(
     /// <summary>The default age until which a finished message stays, so that its id is still deduplicated.</summary>
     public long FinishedAgeMs { get; init; } = 2 * 60 * 1000;
 
-    public bool IsLeader => Status().Role == Role.Leader;
+    /// <summary>No removal is planned from the state of an older cluster version, or of a backup.</summary>
+    public bool IsLeader => Status().Role == Role.Leader && Broker.IsWritable;
 
     /// <summary>The last entry before the active segment.</summary>
     public LogIndex SealedThrough => Log.Segments[^1].First.Previous;
@@ -64,7 +57,7 @@ internal sealed record RetentionParts(
     /// <summary>A trim deletes messages on every node, so it must not rest on this node's state alone.</summary>
     public TrimPartitions? KeepConfirmed(TrimPartitions? trim) =>
         trim?.Beginnings.Where(each => IsTopicConfirmed(each.Topic)).ToArray() is [_, ..] confirmed
-            ? Broker.Jobs.Shorten(trim with { Beginnings = confirmed, IsForLimits = Broker.Supports(ClusterFeature.GroupRetention) })
+            ? Broker.Jobs.Shorten(trim with { Beginnings = confirmed, IsForLimits = true })
             : null;
 
     /// <summary>The jobs must run in one <see cref="JobLane"/>, because <see cref="Ages"/> is not thread-safe.</summary>
@@ -79,7 +72,6 @@ internal sealed record RetentionParts(
         new PacedJob(new CompactionJob(this), () => Broker.PartitionCount),
         new PacedJob(new GroupExpiryJob(this), () => Broker.Groups.Count),
         new ProducerExpiryJob(this),
-        new TrimLogJob(this),
         new PacedJob(new ForgottenDeadJobs(Broker, () => IsLeader), () => Broker.Groups.Count),
         new PacedJob(new LogRetentionJob(this), () => Broker.PartitionCount),
         new ReclaimJob(this),

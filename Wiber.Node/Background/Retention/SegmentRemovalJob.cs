@@ -3,22 +3,15 @@ using Wiber.Node.Storage;
 
 namespace Wiber.Node.Background.Retention;
 
-/// <summary>Deletes the segments that this node has archived or, in a cluster without an archive, that the leader has trimmed.</summary>
+/// <summary>Deletes the segments that this node has archived.</summary>
 internal sealed class SegmentRemovalJob(RetentionParts parts) : IBackgroundTask
 {
-    private readonly PendingTrims _trims = new();
     private readonly LogHold _hold = new();
 
     public string Name => "segment_removal";
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        _trims.Note(parts.Broker.Trim);
-        if (!_trims.IsEmpty)
-        {
-            _trims.Flushed(parts.FlushState());
-        }
-
         // The storage thread deletes asynchronously, so this is the failure of an earlier request.
         return RequestRemoval(nowMs) && parts.Log.RemovalFailure is { } failure
             ? throw new FileAccessException(failure.Message, failure)
@@ -30,7 +23,7 @@ internal sealed class SegmentRemovalJob(RetentionParts parts) : IBackgroundTask
         lock (parts.Backups.Gate)
         {
             IReadOnlyList<SegmentExtent> segments = parts.Log.Segments;
-            LogIndex upTo = HoldBack(LogIndex.Max(_trims.Removable, parts.Archived()), segments, nowMs);
+            LogIndex upTo = HoldBack(parts.Archived(), segments, nowMs);
             bool isDue = segments.Count > 1 && segments[0].Last <= upTo;
             if (isDue)
             {
@@ -43,10 +36,9 @@ internal sealed class SegmentRemovalJob(RetentionParts parts) : IBackgroundTask
 
     private LogIndex HoldBack(LogIndex removable, IReadOnlyList<SegmentExtent> segments, long nowMs)
     {
-        bool waitsForInactive = parts.Broker.HasArchive && !parts.IsReclaiming();
         FollowerStatus[] followers =
             [.. parts.Status().Followers.Select(each => each with { IsActive = each.IsActive && parts.MayHoldLog(each.Id) })];
-        var needs = new LogNeeds(segments, followers, parts.Backups.IsTaken, parts.Limits().BytesMax, waitsForInactive);
+        var needs = new LogNeeds(segments, followers, parts.Backups.IsTaken, parts.Limits().BytesMax, WaitsForInactive: !parts.IsReclaiming());
         return parts.IsAtReserve() ? removable : _hold.Limit(removable, needs, nowMs);
     }
 }

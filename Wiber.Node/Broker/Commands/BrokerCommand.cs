@@ -10,7 +10,7 @@ namespace Wiber.Node.Broker.Commands;
 /// <remarks>
 /// A node stops at a command that it cannot decode, so a released encoding never changes. To add a command, or a field:
 /// <list type="number">
-/// <item>Add a named <see cref="ClusterFeature"/> with an unreleased <see cref="ClusterVersion"/>. A new version also needs a
+/// <item>Add a <see cref="ClusterFeature"/> with an unreleased <see cref="ClusterVersion"/>. A new version also needs a
 /// <c>MessageVersion</c>, a row in <c>VersionRaiser.AllowedBy</c>, and a higher <see cref="ClusterVersion.Newest"/>.</item>
 /// <item>Add a type number, and a sealed record with <see cref="Info"/>, <see cref="IsValid"/>, <see cref="Write"/> and a row in
 /// <see cref="ReadFields"/>. Write a new field only if it is used, and declare its feature in that case.</item>
@@ -35,9 +35,6 @@ internal abstract record BrokerCommand
 
     /// <summary>Whether every field is within its limits. An invalid command can be neither encoded nor decoded.</summary>
     public virtual bool IsValid => true;
-
-    /// <summary>Returns a feature that the command uses and the version lacks, or null if the command may be appended.</summary>
-    public virtual ClusterFeature? FindMissingFeature(int clusterVersion) => Info.Feature.IfMissingFrom(clusterVersion);
 
     public byte[] Encode()
     {
@@ -133,7 +130,7 @@ internal abstract record BrokerCommand
 
 /// <summary>
 /// The declaration of a command, which may depend on its fields. <c>Replica.Propose</c> checks the feature of every proposal.
-/// <c>AdmissionControl.RequireCommand</c> checks all of it for clients; a background job needs neither a right nor free space.
+/// <c>AdmissionControl.RequireCommand</c> checks the rest for clients; a background job needs neither a right nor free space.
 /// </summary>
 /// <param name="Type">Its number in the log.</param>
 /// <param name="Feature">The newest feature that it uses.</param>

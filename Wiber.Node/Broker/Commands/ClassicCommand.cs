@@ -18,7 +18,7 @@ internal sealed record CompleteRebalance(string Group, int Generation, ClassicGr
     public override bool IsValid => base.IsValid && Generation > 0 && State.Members.Count > 0 && State.IsValid;
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.CompleteRebalance, ClusterFeature.KafkaClients, ClientAction.Consume, RunsOnFullDisk: false);
+        new(BrokerCommandType.CompleteRebalance, ClusterFeature.Baseline, ClientAction.Consume, RunsOnFullDisk: false);
 
     public static CompleteRebalance Read(ref FieldReader reader)
     {
@@ -49,7 +49,7 @@ internal sealed record RemoveClassicMembers(string Group, IReadOnlyList<string> 
         && Members.All(member => member.Length > 0 && FieldWriter.IsText(member, ClassicLimits.NameBytesMax));
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.RemoveClassicMembers, ClusterFeature.KafkaClients, ClientAction.Consume, RunsOnFullDisk: false);
+        new(BrokerCommandType.RemoveClassicMembers, ClusterFeature.Baseline, ClientAction.Consume, RunsOnFullDisk: false);
 
     public static RemoveClassicMembers Read(ref FieldReader reader) =>
         new(reader.ReadText(), reader.ReadNames(GroupLimits.MembersPerGroup));
@@ -73,7 +73,7 @@ internal sealed record ReplaceClassicMember(string Group, string Earlier, Classi
         base.IsValid && Earlier.Length > 0 && FieldWriter.IsText(Earlier, ClassicLimits.NameBytesMax) && Member.IsValid;
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.ReplaceClassicMember, ClusterFeature.KafkaClients, ClientAction.Consume, RunsOnFullDisk: false);
+        new(BrokerCommandType.ReplaceClassicMember, ClusterFeature.Baseline, ClientAction.Consume, RunsOnFullDisk: false);
 
     public static ReplaceClassicMember Read(ref FieldReader reader)
     {
@@ -107,9 +107,7 @@ internal sealed record CommitClassicOffsets(
 
     public override CommandInfo Info => new(
         HasStarts ? BrokerCommandType.CommitClassicWithStarts : BrokerCommandType.CommitClassicOffsets,
-        HasStarts ? ClusterFeature.StartOffsets
-            : Offsets.Any(each => KafkaCommit.IsFull(each.Metadata)) ? ClusterFeature.FullKafkaCommits
-            : ClusterFeature.KafkaClients,
+        ClusterFeature.Baseline,
         ClientAction.Consume,
         RunsOnFullDisk: false);
 
@@ -142,7 +140,7 @@ internal sealed record ForgetOffsets(string Group, IReadOnlyList<TopicPartition>
     public override bool IsValid => base.IsValid && Partitions.Count is >= 1 and <= GroupLimits.PartitionsPerCommand;
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.ForgetOffsets, ClusterFeature.KafkaClients, ClientAction.ManageGroup, RunsOnFullDisk: true);
+        new(BrokerCommandType.ForgetOffsets, ClusterFeature.Baseline, ClientAction.ManageGroup, RunsOnFullDisk: true);
 
     public static ForgetOffsets Read(ref FieldReader reader) =>
         new(reader.ReadText(), reader.ReadPartitions(GroupLimits.PartitionsPerCommand));
@@ -161,7 +159,7 @@ internal sealed record ForgetOffsets(string Group, IReadOnlyList<TopicPartition>
 internal sealed record ExpireGroup(string Group, long UsedUs) : GroupCommand(Group)
 {
     public override CommandInfo Info =>
-        new(BrokerCommandType.ExpireGroup, ClusterFeature.KafkaClients, ClientAction.None, RunsOnFullDisk: true);
+        new(BrokerCommandType.ExpireGroup, ClusterFeature.Baseline, ClientAction.None, RunsOnFullDisk: true);
 
     public static ExpireGroup Read(ref FieldReader reader) => new(reader.ReadText(), reader.ReadInt64());
 

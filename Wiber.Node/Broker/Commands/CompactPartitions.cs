@@ -17,7 +17,7 @@ internal sealed record CompactPartitions(IReadOnlyList<CompactionStep> Steps) : 
         && Steps.All(step => step is { Topic: >= 0, Partition: >= 0, CompactBefore: >= 0, ExpireBefore: >= 0 });
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.CompactPartitions, ClusterFeature.Compaction, ClientAction.ManageCluster, RunsOnFullDisk: true);
+        new(BrokerCommandType.CompactPartitions, ClusterFeature.Baseline, ClientAction.ManageCluster, RunsOnFullDisk: true);
 
     public static CompactPartitions Read(ref FieldReader reader)
     {

@@ -21,13 +21,11 @@ internal sealed record DeclareQueue(string Group, StoredPolicy Policy, QueueStar
         && Topics.All(topic => topic.IsValid && new QueueTopics(Policy.Topic).Contains(topic.Name))
         && Topics.DistinctBy(topic => topic.Name).Count() == Topics.Count;
 
-    public override CommandInfo Info => Topics.Count == 0
-        ? new(BrokerCommandType.DeclareQueue, ClusterFeature.DeclaredQueues, ClientAction.ManageGroup, RunsOnFullDisk: true)
-        : new(BrokerCommandType.DeclareWithTopics, ClusterFeature.JobRows, ClientAction.ManageGroup, RunsOnFullDisk: true);
-
-    public override ClusterFeature? FindMissingFeature(int clusterVersion) =>
-        (Policy.Rate.IsLimit || Policy.StartWithinMs > 0 ? ClusterFeature.StartLimits.IfMissingFrom(clusterVersion) : null)
-        ?? base.FindMissingFeature(clusterVersion);
+    public override CommandInfo Info => new(
+        Topics.Count == 0 ? BrokerCommandType.DeclareQueue : BrokerCommandType.DeclareWithTopics,
+        ClusterFeature.Baseline,
+        ClientAction.ManageGroup,
+        RunsOnFullDisk: true);
 
     public static DeclareQueue Read(ref FieldReader reader) =>
         new(reader.ReadText(), StoredPolicy.Read(ref reader), (QueueStart)reader.ReadByte());

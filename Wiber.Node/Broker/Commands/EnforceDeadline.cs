@@ -29,7 +29,7 @@ internal sealed record EnforceDeadline(string Group) : GroupCommand(Group)
         && Scan?.IsValid != false && Math.Max(Overdue.Count, Dead.Count) <= JobsMax;
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.EnforceDeadline, ClusterFeature.StartLimits, ClientAction.None, RunsOnFullDisk: true);
+        new(BrokerCommandType.EnforceDeadline, ClusterFeature.Baseline, ClientAction.None, RunsOnFullDisk: true);
 
     public static EnforceDeadline Read(ref FieldReader reader)
     {

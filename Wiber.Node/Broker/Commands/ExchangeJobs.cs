@@ -42,7 +42,7 @@ internal sealed record ExchangeJobs(string Group, string Member, LogIndex Joined
 
     public JobScan? Scan { get; init; }
 
-    /// <summary>Whether the command requires <see cref="ClusterFeature.JobControl"/>.</summary>
+    /// <summary>Whether the encoding has the optional details.</summary>
     public bool HasDetails =>
         Results.Any(result => result.HasDetails) || Failures.Any(failure => failure.Error.Length > 0) || Scan?.HasDetails == true
         || HasRowFields;
@@ -59,11 +59,8 @@ internal sealed record ExchangeJobs(string Group, string Member, LogIndex Joined
         && Results.Sum(result => (long)result.Count) + Failures.Count <= QueueLimits.ResultsPerCommand
         && Scan?.IsValid != false;
 
-    public override CommandInfo Info => new(
-        BrokerCommandType.ExchangeJobs,
-        HasRowFields ? ClusterFeature.JobRows : HasDetails ? ClusterFeature.JobControl : ClusterFeature.GroupModes,
-        ClientAction.Consume,
-        RunsOnFullDisk: false);
+    public override CommandInfo Info =>
+        new(BrokerCommandType.ExchangeJobs, ClusterFeature.Baseline, ClientAction.Consume, RunsOnFullDisk: false);
 
     public static ExchangeJobs? Read(ref FieldReader reader)
     {

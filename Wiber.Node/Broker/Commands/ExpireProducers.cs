@@ -10,7 +10,7 @@ namespace Wiber.Node.Broker.Commands;
 internal sealed record ExpireProducers(long ProducersUs, long IdsUs) : BrokerCommand
 {
     public override CommandInfo Info =>
-        new(BrokerCommandType.ExpireProducers, ClusterFeature.ProducerExpiry, ClientAction.None, RunsOnFullDisk: true);
+        new(BrokerCommandType.ExpireProducers, ClusterFeature.Baseline, ClientAction.None, RunsOnFullDisk: true);
 
     public static ExpireProducers Read(ref FieldReader reader) => new(reader.ReadInt64(), reader.ReadInt64());
 

@@ -9,9 +9,6 @@ internal abstract record GroupCommand(string Group) : BrokerCommand
     /// <summary>Whether all of it is within <see cref="GroupLimits"/>. What is not can neither be written nor read.</summary>
     public override bool IsValid => GroupName.IsValid(Group);
 
-    public override ClusterFeature? FindMissingFeature(int clusterVersion) => base.FindMissingFeature(clusterVersion)
-        ?? (GroupName.IsPlain(Group) ? null : ClusterFeature.FreeFormGroupNames.IfMissingFrom(clusterVersion));
-
     /// <summary>Writes what follows the group's name.</summary>
     private protected abstract void WriteRest(ref FieldWriter writer);
 
@@ -54,7 +51,7 @@ internal sealed record JoinGroup(
 
     public override CommandInfo Info => new(
         IsQueue ? BrokerCommandType.JoinQueue : BrokerCommandType.JoinGroup,
-        IsQueue ? ClusterFeature.GroupModes : ClusterFeature.Baseline,
+        ClusterFeature.Baseline,
         ClientAction.Consume,
         RunsOnFullDisk: false);
 

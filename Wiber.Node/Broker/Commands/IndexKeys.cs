@@ -35,7 +35,7 @@ internal sealed record IndexKeys(int Topic, int Partition, long From, long To, I
             && each.Item.Place.Offset > (each.Index == 0 ? From - 1 : Messages[each.Index - 1].Place.Offset));
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.IndexKeys, ClusterFeature.CompactionChanges, ClientAction.None, RunsOnFullDisk: true);
+        new(BrokerCommandType.IndexKeys, ClusterFeature.Baseline, ClientAction.None, RunsOnFullDisk: true);
 
     public static IndexKeys Read(ref FieldReader reader)
     {

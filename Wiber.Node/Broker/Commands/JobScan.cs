@@ -167,6 +167,6 @@ internal readonly record struct ScannedRange(int Partition, long From, long To);
 /// <summary>Jobs at consecutive offsets that have the same key and size; see <see cref="JobState"/>.</summary>
 internal readonly record struct ScannedJobs(int Partition, long Offset, int Count, long Key, int Kibibytes)
 {
-    /// <summary>The calendar time at which delayed jobs are due, or 0. Requires <see cref="ClusterFeature.JobRows"/>.</summary>
+    /// <summary>The calendar time at which delayed jobs are due, or 0.</summary>
     public long DueUs { get; init; }
 }

@@ -14,7 +14,7 @@ internal sealed record LimitQueue(string Group, int MaxRunning) : GroupCommand(G
     public override bool IsValid => base.IsValid && MaxRunning is >= 0 and <= QueueLimits.JobsPerQueue;
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.LimitQueue, ClusterFeature.JobControl, ClientAction.ManageGroup, RunsOnFullDisk: true);
+        new(BrokerCommandType.LimitQueue, ClusterFeature.Baseline, ClientAction.ManageGroup, RunsOnFullDisk: true);
 
     public static LimitQueue Read(ref FieldReader reader) => new(reader.ReadText(), reader.ReadInt32());
 

@@ -16,7 +16,7 @@ internal sealed record MaintainQueue(string Group) : GroupCommand(Group)
     public long ExpiredUs { get; init; }
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.MaintainQueue, ClusterFeature.JobRows, ClientAction.None, RunsOnFullDisk: true);
+        new(BrokerCommandType.MaintainQueue, ClusterFeature.Baseline, ClientAction.None, RunsOnFullDisk: true);
 
     public static MaintainQueue Read(ref FieldReader reader) =>
         new(reader.ReadText()) { CalendarUs = reader.ReadInt64(), ExpiredUs = reader.ReadInt64() };

@@ -10,7 +10,7 @@ internal sealed record MaintainRuns(long NowUs) : BrokerCommand
     public override bool IsValid => NowUs is >= 0 and < long.MaxValue / 4;
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.MaintainRuns, ClusterFeature.JobRows, ClientAction.None, RunsOnFullDisk: true);
+        new(BrokerCommandType.MaintainRuns, ClusterFeature.Baseline, ClientAction.None, RunsOnFullDisk: true);
 
     private protected override void Write(ref FieldWriter writer) => writer.Write(NowUs);
 }

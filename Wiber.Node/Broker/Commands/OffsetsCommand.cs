@@ -76,7 +76,7 @@ internal sealed record CommitOffsets(
 
     public override CommandInfo Info => new(
         HasStarts ? BrokerCommandType.CommitWithStarts : BrokerCommandType.CommitOffsets,
-        HasStarts ? ClusterFeature.StartOffsets : ClusterFeature.Baseline,
+        ClusterFeature.Baseline,
         ClientAction.Consume,
         RunsOnFullDisk: false);
 
@@ -116,7 +116,7 @@ internal sealed record ResetOffsets(string Group, IReadOnlyList<PartitionOffset>
 
     public override CommandInfo Info => new(
         SkipsJobs ? BrokerCommandType.SkipJobs : BrokerCommandType.ResetOffsets,
-        SkipsJobs || By.Length > 0 ? ClusterFeature.JobRows : ClusterFeature.Baseline,
+        ClusterFeature.Baseline,
         ClientAction.ManageGroup,
         RunsOnFullDisk: true);
 

@@ -37,11 +37,8 @@ internal sealed record ClaimResource(string Owner, OwnedResource Resource, strin
         base.IsValid && Enum.IsDefined(Kind) && FieldWriter.TextBytes(Name) <= ushort.MaxValue
         && Resource is OwnedResource.Topics or OwnedResource.Groups or OwnedResource.TransactionalIds;
 
-    public override CommandInfo Info => new(
-        BrokerCommandType.ClaimResource,
-        Kind == ClaimKind.Handover ? ClusterFeature.Handovers : ClusterFeature.Owners,
-        ClientAction.ManageCluster,
-        RunsOnFullDisk: true);
+    public override CommandInfo Info =>
+        new(BrokerCommandType.ClaimResource, ClusterFeature.Baseline, ClientAction.ManageCluster, RunsOnFullDisk: true);
 
     public static bool Replaces(OwnerRow? current, string owner, ClaimKind kind) => ((ClaimKind?)current?.Value, kind) switch
     {
@@ -96,11 +93,8 @@ internal sealed record SetQuotas(string Owner, IReadOnlyList<(OwnedResource Reso
         base.IsValid && Quotas.Count <= OwnedResources.All.Count
         && Quotas.All(each => Enum.IsDefined(each.Resource) && !(each.Max < MinimumOf(each.Resource)));
 
-    public override CommandInfo Info => new(
-        BrokerCommandType.SetQuotas,
-        Quotas.Any(each => each.Resource == OwnedResource.GroupMembers) ? ClusterFeature.MemberQuotas : ClusterFeature.Owners,
-        ClientAction.ManageCluster,
-        RunsOnFullDisk: true);
+    public override CommandInfo Info =>
+        new(BrokerCommandType.SetQuotas, ClusterFeature.Baseline, ClientAction.ManageCluster, RunsOnFullDisk: true);
 
     /// <summary>At a rate of 0, a throttled client would wait forever.</summary>
     public static long MinimumOf(OwnedResource resource) => resource == OwnedResource.PublishRate ? 1 : 0;
@@ -132,5 +126,5 @@ internal sealed record SetQuotas(string Owner, IReadOnlyList<(OwnedResource Reso
 internal sealed record ReleaseTransactions(string Owner) : OwnerCommand(Owner)
 {
     public override CommandInfo Info =>
-        new(BrokerCommandType.ReleaseTransactions, ClusterFeature.Owners, ClientAction.ManageCluster, RunsOnFullDisk: true);
+        new(BrokerCommandType.ReleaseTransactions, ClusterFeature.Baseline, ClientAction.ManageCluster, RunsOnFullDisk: true);
 }

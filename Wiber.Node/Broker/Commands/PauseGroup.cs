@@ -10,7 +10,7 @@ namespace Wiber.Node.Broker.Commands;
 internal sealed record PauseGroup(string Group, bool IsPaused) : GroupCommand(Group)
 {
     public override CommandInfo Info =>
-        new(BrokerCommandType.PauseGroup, ClusterFeature.GroupModes, ClientAction.ManageGroup, RunsOnFullDisk: true);
+        new(BrokerCommandType.PauseGroup, ClusterFeature.Baseline, ClientAction.ManageGroup, RunsOnFullDisk: true);
 
     public static PauseGroup Read(ref FieldReader reader) => new(reader.ReadText(), reader.ReadFlag());
 

@@ -13,7 +13,7 @@ namespace Wiber.Node.Broker.Commands;
 /// <param name="RestoredTo">The last entry of the backup; 0 if the cluster was not made from one.</param>
 internal sealed record RaiseVersion(int Version, LogIndex RestoredTo) : BrokerCommand
 {
-    /// <summary>The proposer checks the new version with every member instead.</summary>
+    /// <summary>The replica accepts it at any version. Its proposer checks the new version with the members.</summary>
     public override CommandInfo Info =>
         new(BrokerCommandType.RaiseVersion, ClusterFeature.Baseline, ClientAction.None, RunsOnFullDisk: true);
 

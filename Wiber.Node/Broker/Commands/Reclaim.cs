@@ -11,7 +11,7 @@ internal sealed record Reclaim : BrokerCommand
     private static readonly byte[] Encoded = new Reclaim().Encode();
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.Reclaim, ClusterFeature.Archive, ClientAction.ManageCluster, RunsOnFullDisk: true);
+        new(BrokerCommandType.Reclaim, ClusterFeature.Baseline, ClientAction.ManageCluster, RunsOnFullDisk: true);
 
     /// <summary>Whether an entry holds this command.</summary>
     public static bool IsIn(LogEntry entry) => entry.Kind == EntryKind.Command && entry.Body.Span.SequenceEqual(Encoded);

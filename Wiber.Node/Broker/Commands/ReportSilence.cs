@@ -23,7 +23,7 @@ internal sealed record ReportSilence(IReadOnlyList<(LogIndex JoinedAt, long Sile
     public override bool IsValid => Members.Count <= MembersMax && Members.All(each => each.SilentMs >= 0);
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.ReportSilence, ClusterFeature.SilenceReports, ClientAction.None, RunsOnFullDisk: true);
+        new(BrokerCommandType.ReportSilence, ClusterFeature.Baseline, ClientAction.None, RunsOnFullDisk: true);
 
     /// <summary>A classic member has no join entry, so a hash of its unique id, past every log index, identifies it.</summary>
     public static LogIndex ClassicKey(string memberId) =>

@@ -7,7 +7,7 @@ namespace Wiber.Node.Broker.Commands;
 internal sealed record ReserveProducerIds : BrokerCommand
 {
     public override CommandInfo Info =>
-        new(BrokerCommandType.ReserveProducerIds, ClusterFeature.KafkaClients, ClientAction.Publish, RunsOnFullDisk: false);
+        new(BrokerCommandType.ReserveProducerIds, ClusterFeature.Baseline, ClientAction.Publish, RunsOnFullDisk: false);
 
     private protected override void Write(ref FieldWriter writer)
     {

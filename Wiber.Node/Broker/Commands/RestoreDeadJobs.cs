@@ -26,7 +26,7 @@ internal sealed record RestoreDeadJobs(string Group, int Topic, JobId Letters) :
         && Jobs.All(job => job.Id.Partition.Topic == Topic && job.Id.Offset >= 0 && JobNote.IsError(job.Error));
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.RestoreDeadJobs, ClusterFeature.JobRows, ClientAction.None, RunsOnFullDisk: false);
+        new(BrokerCommandType.RestoreDeadJobs, ClusterFeature.Baseline, ClientAction.None, RunsOnFullDisk: false);
 
     public static RestoreDeadJobs Read(ref FieldReader reader)
     {

@@ -8,7 +8,7 @@ namespace Wiber.Node.Broker.Commands;
 internal sealed record RewindTime(long ToUs) : BrokerCommand
 {
     public override CommandInfo Info =>
-        new(BrokerCommandType.RewindTime, ClusterFeature.TimeRewinds, ClientAction.ManageCluster, RunsOnFullDisk: true);
+        new(BrokerCommandType.RewindTime, ClusterFeature.Baseline, ClientAction.ManageCluster, RunsOnFullDisk: true);
 
     public override bool IsValid => ToUs > 0;
 

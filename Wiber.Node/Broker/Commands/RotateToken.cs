@@ -20,7 +20,7 @@ internal sealed record RotateToken(TokenEntry Entry, LogIndex ExpectedVersion, I
         && Previous.Count(secret => secret.Until is not null) <= PreviousSecret.CountMax;
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.RotateToken, ClusterFeature.TokenRotation, ClientAction.ManageCluster, RunsOnFullDisk: true);
+        new(BrokerCommandType.RotateToken, ClusterFeature.Baseline, ClientAction.ManageCluster, RunsOnFullDisk: true);
 
     public static RotateToken Read(ref FieldReader reader) =>
         new(TokenCodec.Read(ref reader), reader.ReadIndex(), TokenCodec.ReadSecrets(ref reader));

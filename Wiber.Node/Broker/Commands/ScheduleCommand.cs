@@ -45,7 +45,7 @@ internal record PlanSchedule(string Name, LogIndex ExpectedVersion, ScheduleStat
     public override bool IsValid => base.IsValid && Enum.IsDefined(State) && NextUs is >= 0 and <= StoredSchedule.NeverUs;
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.PlanSchedule, ClusterFeature.Schedules, ClientAction.Publish, RunsOnFullDisk: true);
+        new(BrokerCommandType.PlanSchedule, ClusterFeature.Baseline, ClientAction.Publish, RunsOnFullDisk: true);
 
     public override StoredSchedule? Change(StoredSchedule? old, LogIndex index) =>
         old is null ? null : old with { Version = index, State = State, NextUs = NextUs };
@@ -66,13 +66,8 @@ internal sealed record PutSchedule(string Name, LogIndex ExpectedVersion, Schedu
 
     public override bool IsValid => base.IsValid && Definition.IsValid;
 
-    public override CommandInfo Info => new(
-        BrokerCommandType.PutSchedule,
-        ScheduleDefinition.IsInterval(Definition.Cron) ? ClusterFeature.Intervals
-            : Definition.SkipsIfUnfinished ? ClusterFeature.SkippedOccurrences
-            : ClusterFeature.Schedules,
-        ClientAction.Publish,
-        RunsOnFullDisk: !IsNew);
+    public override CommandInfo Info =>
+        new(BrokerCommandType.PutSchedule, ClusterFeature.Baseline, ClientAction.Publish, RunsOnFullDisk: !IsNew);
 
     public override StoredSchedule? Change(StoredSchedule? old, LogIndex index)
     {
@@ -101,7 +96,7 @@ internal sealed record SkipOccurrence(string Name, LogIndex ExpectedVersion, lon
     public override bool IsValid => base.IsValid && NextUs is >= 0 and <= StoredSchedule.NeverUs;
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.SkipOccurrence, ClusterFeature.SkippedOccurrences, ClientAction.None, RunsOnFullDisk: true);
+        new(BrokerCommandType.SkipOccurrence, ClusterFeature.Baseline, ClientAction.None, RunsOnFullDisk: true);
 
     public override StoredSchedule? Change(StoredSchedule? old, LogIndex index) =>
         old is { Definition.SkipsIfUnfinished: true } && NextUs > old.NextUs
@@ -119,7 +114,7 @@ internal sealed record SkipOccurrence(string Name, LogIndex ExpectedVersion, lon
 internal sealed record RemoveSchedule(string Name, LogIndex ExpectedVersion) : ScheduleCommand(Name, ExpectedVersion)
 {
     public override CommandInfo Info =>
-        new(BrokerCommandType.RemoveSchedule, ClusterFeature.Schedules, ClientAction.Publish, RunsOnFullDisk: true);
+        new(BrokerCommandType.RemoveSchedule, ClusterFeature.Baseline, ClientAction.Publish, RunsOnFullDisk: true);
 
     public override StoredSchedule? Change(StoredSchedule? old, LogIndex index) => null;
 }

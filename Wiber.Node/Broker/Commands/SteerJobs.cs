@@ -30,11 +30,7 @@ internal sealed record SteerJobs(string Group) : GroupCommand(Group)
         && FieldWriter.IsText(By, GroupLimits.ClientBytesMax);
 
     public override CommandInfo Info =>
-        new(
-            BrokerCommandType.SteerJobs,
-            By.Length > 0 ? ClusterFeature.JobRows : ClusterFeature.JobControl,
-            ClientAction.Consume,
-            RunsOnFullDisk: false);
+        new(BrokerCommandType.SteerJobs, ClusterFeature.Baseline, ClientAction.Consume, RunsOnFullDisk: false);
 
     public static SteerJobs Read(ref FieldReader reader) => new(reader.ReadText())
     {

@@ -62,11 +62,8 @@ internal sealed record PutToken(TokenEntry Entry, bool IsOverlay, LogIndex Expec
         && CountFieldBytes() <= BytesMax
         && Entry.Scram.DistinctBy(credential => credential.Mechanism).Count() == Entry.Scram.Count;
 
-    public override CommandInfo Info => new(
-        BrokerCommandType.PutToken,
-        FileHashes.Count > 0 ? ClusterFeature.TokenReplacement : ClusterFeature.ReplicatedTokens,
-        ClientAction.ManageCluster,
-        RunsOnFullDisk: false);
+    public override CommandInfo Info =>
+        new(BrokerCommandType.PutToken, ClusterFeature.Baseline, ClientAction.ManageCluster, RunsOnFullDisk: false);
 
     public static PutToken? Read(ref FieldReader reader)
     {
@@ -117,7 +114,7 @@ internal sealed record RevokeToken(string Name, IReadOnlyList<string> FileHashes
     public override bool IsValid => IsName(Name) && AreHashes(FileHashes);
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.RevokeToken, ClusterFeature.ReplicatedTokens, ClientAction.ManageCluster, RunsOnFullDisk: true);
+        new(BrokerCommandType.RevokeToken, ClusterFeature.Baseline, ClientAction.ManageCluster, RunsOnFullDisk: true);
 
     public static bool IsHash(string text) => text.Length == ApiToken.HashBytes * 2 && text.All(char.IsAsciiHexDigitUpper);
 

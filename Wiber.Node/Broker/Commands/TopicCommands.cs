@@ -24,12 +24,6 @@ internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : B
 
     public override bool IsValid => Config.IsValid && TopicName.TryValidate(Name, out _);
 
-    private protected ClusterFeature Feature =>
-        Config.DeletesFinished ? ClusterFeature.GroupRetention
-        : Config.Compaction is not null ? ClusterFeature.Compaction
-        : Config.HasOptions ? ClusterFeature.TopicOptions
-        : ClusterFeature.Baseline;
-
     private protected static bool TryRead(
         ReadOnlySpan<byte> fields, [NotNullWhen(true)] out string? name, [NotNullWhen(true)] out TopicConfig? config)
     {
@@ -93,7 +87,7 @@ internal abstract record TopicConfigCommand(string Name, TopicConfig Config) : B
 internal sealed record CreateTopic(string Name, TopicConfig Config) : TopicConfigCommand(Name, Config)
 {
     public override CommandInfo Info =>
-        new(BrokerCommandType.CreateTopic, Feature, ClientAction.CreateTopic, RunsOnFullDisk: false);
+        new(BrokerCommandType.CreateTopic, ClusterFeature.Baseline, ClientAction.CreateTopic, RunsOnFullDisk: false);
 
     public static CreateTopic? Read(ref FieldReader reader) =>
         TryRead(reader.ReadRemaining(), out string? name, out TopicConfig? config) ? new CreateTopic(name, config) : null;
@@ -105,7 +99,7 @@ internal sealed record CreateTopic(string Name, TopicConfig Config) : TopicConfi
 internal sealed record AlterTopic(string Name, TopicConfig Config) : TopicConfigCommand(Name, Config)
 {
     public override CommandInfo Info =>
-        new(BrokerCommandType.AlterTopic, Feature, ClientAction.ConfigureTopic, RunsOnFullDisk: true);
+        new(BrokerCommandType.AlterTopic, ClusterFeature.Baseline, ClientAction.ConfigureTopic, RunsOnFullDisk: true);
 
     public static AlterTopic? Read(ref FieldReader reader) =>
         TryRead(reader.ReadRemaining(), out string? name, out TopicConfig? config) ? new AlterTopic(name, config) : null;

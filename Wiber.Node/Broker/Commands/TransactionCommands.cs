@@ -44,11 +44,8 @@ internal sealed record InitTransactions(string Id, ProducerEpoch Producer, int T
 {
     public override bool IsValid => base.IsValid && TimeoutMs > 0;
 
-    public override CommandInfo Info => new(
-        BrokerCommandType.InitTransactions,
-        TimeoutMs > TransactionLimits.TimeoutMsMax ? ClusterFeature.LongTransactions : ClusterFeature.Transactions,
-        ClientAction.Transact,
-        RunsOnFullDisk: false);
+    public override CommandInfo Info =>
+        new(BrokerCommandType.InitTransactions, ClusterFeature.Baseline, ClientAction.Transact, RunsOnFullDisk: false);
 
     private protected override void WriteRest(ref FieldWriter writer)
     {
@@ -64,7 +61,7 @@ internal sealed record AddToTransaction(string Id, ProducerEpoch Producer, IRead
     public override bool IsValid => base.IsValid && Partitions.Count <= BrokerLimits.PartitionsMax;
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.AddToTransaction, ClusterFeature.Transactions, ClientAction.Transact, RunsOnFullDisk: false);
+        new(BrokerCommandType.AddToTransaction, ClusterFeature.Baseline, ClientAction.Transact, RunsOnFullDisk: false);
 
     public static AddToTransaction Read(string id, ref FieldReader reader) =>
         new(id, ProducerEpoch.Read(ref reader), reader.ReadPartitions(BrokerLimits.PartitionsMax));
@@ -87,7 +84,7 @@ internal sealed record StageOffsets(string Id, ProducerEpoch Producer, bool MayO
     public override bool IsValid => base.IsValid && Commit.IsValid;
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.StageOffsets, ClusterFeature.Transactions, ClientAction.Transact, RunsOnFullDisk: false);
+        new(BrokerCommandType.StageOffsets, ClusterFeature.Baseline, ClientAction.Transact, RunsOnFullDisk: false);
 
     public static StageOffsets? Read(string id, ref FieldReader reader)
     {
@@ -100,9 +97,6 @@ internal sealed record StageOffsets(string Id, ProducerEpoch Producer, bool MayO
         reader.ReadBytes() is [_, not (byte)BrokerCommandType.StageOffsets, ..] body && TryDecode(body, out BrokerCommand? inner)
             ? inner as CommitClassicOffsets
             : null;
-
-    public override ClusterFeature? FindMissingFeature(int clusterVersion) =>
-        base.FindMissingFeature(clusterVersion) ?? Commit.FindMissingFeature(clusterVersion);
 
     private protected override void WriteRest(ref FieldWriter writer)
     {
@@ -120,7 +114,7 @@ internal sealed record StageOffsets(string Id, ProducerEpoch Producer, bool MayO
 internal sealed record EndTransaction(string Id, ProducerEpoch Producer, bool IsCommit, bool RaisesEpoch) : TransactionCommand(Id)
 {
     public override CommandInfo Info =>
-        new(BrokerCommandType.EndTransaction, ClusterFeature.Transactions, ClientAction.Transact, RunsOnFullDisk: true);
+        new(BrokerCommandType.EndTransaction, ClusterFeature.Baseline, ClientAction.Transact, RunsOnFullDisk: true);
 
     private protected override void WriteRest(ref FieldWriter writer)
     {
@@ -136,7 +130,7 @@ internal sealed record EndTransaction(string Id, ProducerEpoch Producer, bool Is
 internal sealed record AbortTransaction(string Id, LogIndex BeganAt) : TransactionCommand(Id)
 {
     public override CommandInfo Info =>
-        new(BrokerCommandType.AbortTransaction, ClusterFeature.Transactions, ClientAction.Transact, RunsOnFullDisk: true);
+        new(BrokerCommandType.AbortTransaction, ClusterFeature.Baseline, ClientAction.Transact, RunsOnFullDisk: true);
 
     private protected override void WriteRest(ref FieldWriter writer) => writer.Write(BeganAt);
 }

@@ -28,7 +28,7 @@ internal sealed record TrimPartitions(IReadOnlyList<PartitionBeginning> Beginnin
         KeepsUnfinished ? BrokerCommandType.TrimFinished
             : IsForLimits ? BrokerCommandType.TrimToLimits
             : BrokerCommandType.TrimPartitions,
-        KeepsUnfinished || IsForLimits ? ClusterFeature.GroupRetention : ClusterFeature.Baseline,
+        ClusterFeature.Baseline,
         ClientAction.ManageTopic,
         RunsOnFullDisk: true);
 

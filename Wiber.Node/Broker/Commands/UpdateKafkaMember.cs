@@ -38,7 +38,7 @@ internal sealed record UpdateKafkaMember(
         && Owned is not { Count: > OwnedMax };
 
     public override CommandInfo Info =>
-        new(BrokerCommandType.UpdateKafkaMember, ClusterFeature.KafkaMembers, ClientAction.Consume, RunsOnFullDisk: false);
+        new(BrokerCommandType.UpdateKafkaMember, ClusterFeature.Baseline, ClientAction.Consume, RunsOnFullDisk: false);
 
     public static UpdateKafkaMember Read(ref FieldReader reader) => new(
         reader.ReadText(),

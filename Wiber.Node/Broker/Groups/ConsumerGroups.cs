@@ -45,9 +45,6 @@ internal sealed partial class ConsumerGroups : IGroupState
 
     public GroupTotals Totals => Read(_ => _table.Totals);
 
-    /// <summary>The limit on groups at the current cluster version.</summary>
-    public int CountMax => Read(_ => _table.CountMax);
-
     /// <summary>How many groups there are.</summary>
     public int Count
     {

@@ -57,7 +57,7 @@ internal static class GroupName
     public const int BytesMax = 2048;
 
     /// <summary>
-    /// As in Kafka, any text is a group name. Without <see cref="ClusterFeature.FreeFormGroupNames"/>, admission allows fewer.
+    /// As in Kafka, any text is a group name.
     /// </summary>
     public static bool IsValid(string name) => name.Length > 0 && FieldWriter.IsText(name, BytesMax);
 

@@ -82,7 +82,7 @@ internal readonly record struct PartitionOffset(TopicPartition Partition, long O
 }
 
 /// <summary>
-/// The part of a group's state that requires <see cref="ClusterFeature.GroupModes"/>; otherwise the default.
+/// The part of a group's state that only queues and paused groups have; otherwise the default.
 /// </summary>
 internal readonly record struct GroupMode(
     bool IsPaused, bool IsQueue, long DeadCount, int MaxRunning, OutcomeTotals Totals, StoredPolicy? Policy);

@@ -5,10 +5,8 @@ namespace Wiber.Node.Broker.Model;
 
 /// <summary>
 /// What a Kafka client commits for a partition, and its encoding as the metadata of a stored offset. A commit with a leader epoch
-/// or a zero byte requires <see cref="ClusterFeature.FullKafkaCommits"/> and is stored as
-/// <c>\u0001 k OFFSET , EPOCH \u0001 TEXT</c>. In that text, zero and <c>\u0001</c> are escaped, because SQLite ends a string at
-/// a zero. Other commits are stored as a <see cref="NegativeOffset"/> or an <see cref="AttemptCount"/>, which released nodes can
-/// read.
+/// or a zero byte is stored as <c>\u0001 k OFFSET , EPOCH \u0001 TEXT</c>. In that text, zero and <c>\u0001</c> are escaped, because
+/// SQLite ends a string at a zero. Other commits are stored as a <see cref="NegativeOffset"/> or an <see cref="AttemptCount"/>.
 /// </summary>
 /// <param name="Offset">Any value.</param>
 /// <param name="LeaderEpoch">The epoch of the last consumed record, or -1.</param>
@@ -44,19 +42,14 @@ internal readonly record struct KafkaCommit(long Offset, int LeaderEpoch, string
             : new KafkaCommit(offset, -1, AttemptCount.Read(metadata).Text);
     }
 
-    /// <summary>
-    /// Returns the offset to store, or null if the metadata is too long. Without <see cref="ClusterFeature.FullKafkaCommits"/>,
-    /// the epoch is dropped and metadata with a zero byte is rejected.
-    /// </summary>
-    public PartitionOffset? Encode(TopicPartition partition, int clusterVersion)
+    /// <summary>Returns the offset to store, or null if the metadata is too long.</summary>
+    public PartitionOffset? Encode(TopicPartition partition)
     {
-        bool isCurrent = ClusterFeature.FullKafkaCommits.IsIn(clusterVersion);
-        string metadata = isCurrent && (LeaderEpoch >= 0 || Text.Contains('\0', StringComparison.Ordinal))
+        string metadata = LeaderEpoch >= 0 || Text.Contains('\0', StringComparison.Ordinal)
             ? string.Create(CultureInfo.InvariantCulture, $"{Prefix}{Math.Min(Offset, 0)},{LeaderEpoch}{Mark}{Escape(Text)}")
             : Offset < 0 ? NegativeOffset.Write(Offset, Text)
             : AttemptCount.Write(0, Text);
-        bool fits = isCurrent ? Encoding.UTF8.GetByteCount(Text) <= TextBytesMax : FieldWriter.IsText(metadata, TextBytesMax);
-        return fits ? new PartitionOffset(partition, Math.Max(Offset, 0), metadata) : null;
+        return Encoding.UTF8.GetByteCount(Text) <= TextBytesMax ? new PartitionOffset(partition, Math.Max(Offset, 0), metadata) : null;
     }
 
     private static string Escape(string text) =>

@@ -2,10 +2,7 @@ using System.Globalization;
 
 namespace Wiber.Node.Broker.Model;
 
-/// <summary>
-/// The topic configs that Kafka clients have set, exactly as they were specified. Requires
-/// <see cref="ClusterFeature.TopicOptions"/>.
-/// </summary>
+/// <summary>The topic configs that Kafka clients have set, exactly as they were specified.</summary>
 /// <param name="Text">One <c>name=value</c> line per config, sorted by name, in printable ASCII.</param>
 internal sealed record KafkaConfigs(string Text)
 {

@@ -15,7 +15,6 @@ internal enum OwnedResource : byte
     StoredBytes = 8,
     PublishRate = 9,
 
-    /// <summary>Its quota requires <see cref="ClusterFeature.MemberQuotas"/>.</summary>
     GroupMembers = 10,
 }
 

@@ -21,10 +21,10 @@ internal sealed record StoredPolicy(string Topic, int Attempts, RetryBackoff Bac
     public const long StartWithinMsMin = TimeSpan.MillisecondsPerSecond;
     public const long StartWithinMsMax = 366 * TimeSpan.MillisecondsPerDay;
 
-    /// <summary>The default is no limit. Requires <see cref="ClusterFeature.StartLimits"/>.</summary>
+    /// <summary>The default is no limit.</summary>
     public JobRate Rate { get; init; }
 
-    /// <summary>The deadline to start, or 0. Requires <see cref="ClusterFeature.StartLimits"/>.</summary>
+    /// <summary>The deadline to start, or 0.</summary>
     public long StartWithinMs { get; init; }
 
     public bool IsValid =>

@@ -135,7 +135,6 @@ internal sealed record ScheduleDefinition(string Cron, string TimeZone, MissedRu
     /// <summary>Shares the byte of <see cref="Missed"/>, so that other schedules keep their encoding.</summary>
     private const byte SkipFlag = 0x80;
 
-    /// <summary>Requires <see cref="ClusterFeature.SkippedOccurrences"/>.</summary>
     public bool SkipsIfUnfinished { get; init; }
 
     public bool IsValid => Math.Max(Math.Max(Cron.Length, TimeZone.Length), Owner.Length) <= TextCharsMax
@@ -145,7 +144,7 @@ internal sealed record ScheduleDefinition(string Cron, string TimeZone, MissedRu
         && MessageBatchValidator.TryValidate(Batch, out _, out _)
         && OpenMessage().Headers.Remaining <= HeadersMax;
 
-    /// <summary>Whether an expression is an interval instead of cron. That requires <see cref="ClusterFeature.Intervals"/>.</summary>
+    /// <summary>Whether an expression is an interval instead of cron.</summary>
     public static bool IsInterval(string cron) => $"{cron} ".StartsWith("@every ", StringComparison.OrdinalIgnoreCase);
 
     public static ScheduleDefinition Read(ref FieldReader reader)

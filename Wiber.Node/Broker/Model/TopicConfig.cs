@@ -39,7 +39,7 @@ internal sealed record TopicConfig(
     /// <summary>The configs that Kafka clients have set. They are not a part of the encoded form.</summary>
     public KafkaConfigs Kafka { get; init; } = KafkaConfigs.None;
 
-    /// <summary>Whether the key hash or a Kafka config is set, which requires <see cref="ClusterFeature.TopicOptions"/>.</summary>
+    /// <summary>Whether the key hash or a Kafka config is set.</summary>
     public bool HasOptions => KeyHash != KeyHashKind.Crc32C || Kafka.Text.Length > 0;
 
     /// <summary>Whether a key's value can be in another partition than its hash selects, so that a write must look it up.</summary>

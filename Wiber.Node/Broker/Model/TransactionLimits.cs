@@ -9,9 +9,6 @@ internal static class TransactionLimits
     /// <summary>The length of a transactional id, in UTF-8.</summary>
     public const int IdBytesMax = 1_024;
 
-    /// <summary>The highest timeout without <see cref="ClusterFeature.LongTransactions"/>.</summary>
-    public const int TimeoutMsMax = 15 * 60 * 1_000;
-
     /// <summary>A transactional id that was not used for this long is removed.</summary>
     public const long IdleUs = 7L * 24 * 60 * 60 * 1_000_000;
 

@@ -11,8 +11,7 @@ internal sealed partial class MessageBroker
     public byte[] AddCondition(ReadOnlySpan<byte> body, long expectedOffset)
     {
         Invariant.Require(MessageBatchReader.TryOpen(body, out MessageBatchReader batch, out _) && batch.MoveNext());
-        return BatchCondition.Add(
-            body, expectedOffset, Supports(ClusterFeature.TopicWideConditions) ? FindWitness(batch, expectedOffset) : null);
+        return BatchCondition.Add(body, expectedOffset, FindWitness(batch, expectedOffset));
     }
 
     private ulong FindWitness(in MessageBatchReader batch, long expectedOffset)

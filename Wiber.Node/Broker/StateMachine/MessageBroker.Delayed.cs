@@ -14,7 +14,7 @@ internal sealed partial class MessageBroker
     /// <summary>The schedules, as of the last entry applied.</summary>
     public ScheduleTable Schedules => _state.Schedules;
 
-    /// <summary>A value that changes after each deletion of a topic, from cluster version 2 on.</summary>
+    /// <summary>A value that changes after each deletion of a topic.</summary>
     public ulong TopicDeletionMark => _state.Horizon.DeletionId;
 
     /// <summary>
@@ -25,13 +25,12 @@ internal sealed partial class MessageBroker
 
     /// <summary>
     /// The id with which a delayed message is delivered if its sender gave it none. The log position alone recurs in other
-    /// clusters, whose messages a mirror may bring, so the time is added. A leader of release 0.2.0 would not add it to a
-    /// repeated delivery.
+    /// clusters, whose messages a mirror may bring, so the time is added.
     /// </summary>
     public string GenerateDelayedId(in MessageView message, LogIndex index, int position, long? timestampUs) =>
-        _state.Has(ClusterFeature.TimestampedDelayedIds) && !message.Has(MessageFields.Id)
-            ? string.Create(CultureInfo.InvariantCulture, $"{MessageId.ToString(message, index, position)}-{timestampUs:x}")
-            : MessageId.ToString(message, index, position);
+        message.Has(MessageFields.Id)
+            ? MessageId.ToString(message, index, position)
+            : string.Create(CultureInfo.InvariantCulture, $"{MessageId.ToString(message, index, position)}-{timestampUs:x}");
 
     /// <summary>Whether an entry can date from a cluster version without histories, whose first epoch is 0.</summary>
     public bool MayPredateHistories(LogIndex index) => History.FirstEpoch == 0 || index <= _state.Horizon.RaisedAt;

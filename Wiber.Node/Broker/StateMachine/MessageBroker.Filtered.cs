@@ -9,10 +9,10 @@ internal sealed partial class MessageBroker
 
     /// <summary>
     /// Whether a forward read waits only for the open transactions that contain a match, so that teams do not block each other in
-    /// a shared topic. Such a reader must wait for the topic, and not for the stable offset. Older nodes reject its cursors.
+    /// a shared topic. Such a reader must wait for the topic, and not for the stable offset.
     /// </summary>
     public bool SkipsTransactions(TopicRead read) =>
-        IsReadPastStable(read.Topic) && read.Filter is { IsNone: false, Current: false, Id: null } && Supports(ClusterFeature.Owners);
+        IsReadPastStable(read.Topic) && read.Filter is { IsNone: false, Current: false, Id: null };
 
     /// <summary>
     /// Waits for a message that may match a filter. Even if the wait is canceled, it moves the cursor past the other messages that

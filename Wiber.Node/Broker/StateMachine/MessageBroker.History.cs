@@ -16,7 +16,7 @@ internal sealed partial class MessageBroker
     public LogOrigin? Origin { private get; init; }
 
     /// <summary>
-    /// The id of the cluster's history; null until every node is known to accept it in a request, and while the state may still be
+    /// The id of the cluster's history; null until the history has begun, and while the state may still be
     /// that of a backup.
     /// </summary>
     public ulong? HistoryId => Origin is not { HasJoined: false } && Supports(ClusterFeature.Histories) ? _state.Horizon.RaisedId : null;

@@ -42,7 +42,6 @@ internal sealed partial class MessageBroker
         var runs = new List<ScannedJobs>();
         var sentBack = new List<SentBackJob>();
         int sentBackCount = 0;
-        bool hasRows = Supports(ClusterFeature.JobRows);
         foreach (StoredMessage stored in read.Messages)
         {
             MessageView message = stored.Open();
@@ -54,8 +53,7 @@ internal sealed partial class MessageBroker
             }
 
             var job = JobArrival.Of(message, id, stored.Bytes, start);
-            AddToRuns(
-                runs, new ScannedJobs(stored.Partition, stored.Offset, 1, job.Key, job.Kibibytes) { DueUs = hasRows ? start.DueUs : 0 });
+            AddToRuns(runs, new ScannedJobs(stored.Partition, stored.Offset, 1, job.Key, job.Kibibytes) { DueUs = start.DueUs });
             sentBackCount += start.SentBackTo is null ? 0 : 1;
             if (start.Original is { } original)
             {
@@ -63,10 +61,9 @@ internal sealed partial class MessageBroker
             }
         }
 
-        var scan = new JobScan(backlog.Topic, ranges, runs, sentBackCount);
-        return ranges.Length == 0 ? null
-            : Supports(ClusterFeature.JobControl) ? scan with { Gaps = FindGaps(ranges, read.Messages), SentBack = sentBack }
-            : scan;
+        return ranges.Length == 0
+            ? null
+            : new JobScan(backlog.Topic, ranges, runs, sentBackCount) { Gaps = FindGaps(ranges, read.Messages), SentBack = sentBack };
     }
 
     /// <summary>Reads the messages of a lease. An item is null if its message was removed.</summary>

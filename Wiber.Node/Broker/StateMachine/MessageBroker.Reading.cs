@@ -68,12 +68,6 @@ internal sealed partial class MessageBroker
         _state.Topics.Find(topic)?.FindPartition(partition)?.Bounds;
 
     /// <summary>
-    /// The first entry that the messages of a topic still need; nothing if there is no such topic, or no message in it.
-    /// </summary>
-    public LogIndex? FindFirstEntry(string topic) =>
-        _state.Topics.Find(topic)?.Partitions.Select(partition => partition.FirstEntry).Min();
-
-    /// <summary>
     /// Whether a message was deleted, by itself or with its topic, since it was read. One that retention removed is not deleted.
     /// </summary>
     public bool IsDeleted(string topic, int topicNumber, int partition, long offset) =>

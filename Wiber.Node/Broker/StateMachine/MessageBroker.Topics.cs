@@ -36,13 +36,11 @@ internal sealed partial class MessageBroker
         new RiskFinder(_state.Topics, Groups).Find(findPostponed, logAgeMs, sealedThrough);
 
     /// <inheritdoc cref="ProducerExpiry.Plan"/>
-    public ExpireProducers? PlanProducerExpiry(Func<long, Timestamp> findExpired) =>
-        Supports(ClusterFeature.ProducerExpiry) ? ProducerExpiry.Plan(_state, findExpired) : null;
+    public ExpireProducers? PlanProducerExpiry(Func<long, Timestamp> findExpired) => ProducerExpiry.Plan(_state, findExpired);
 
     /// <summary>Adds the group's start to a commit. If the consumer reports none, no message before its first commit counts as finished.</summary>
-    public PartitionOffset AddStart(string group, PartitionOffset commit, long? reported = null) => Supports(ClusterFeature.StartOffsets)
-        ? commit with { StartOffset = reported ?? (commit.Offset > 0 && !Groups.HasOffset(group, commit.Partition) ? commit.Offset : 0) }
-        : commit;
+    public PartitionOffset AddStart(string group, PartitionOffset commit, long? reported = null) =>
+        commit with { StartOffset = reported ?? (commit.Offset > 0 && !Groups.HasOffset(group, commit.Partition) ? commit.Offset : 0) };
 
     /// <summary>Returns the uncompressed size of a partition's messages, or null if it does not exist.</summary>
     public long? FindPartitionBytes(string topic, int partition) =>

@@ -5,7 +5,6 @@ using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Retention;
-using Wiber.Node.Broker.Retention.Legacy;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
@@ -73,8 +72,8 @@ internal sealed partial class MessageBroker
     /// </summary>
     public int ClusterVersion => _state.Horizon.RaisedAt > RestoredTo ? _state.ClusterVersion : Broker.ClusterVersion.First;
 
-    /// <summary>The version that every node with this state supports. A restore does not lower it.</summary>
-    public int StateVersion => _state.ClusterVersion;
+    /// <summary>Whether the cluster accepts writes: it has <see cref="Broker.ClusterVersion.Baseline"/>, and its history has begun.</summary>
+    public bool IsWritable => Supports(ClusterFeature.Baseline);
 
     /// <summary>The last entry of the backup that this node's cluster was restored from, if it was.</summary>
     public LogIndex RestoredTo
@@ -243,21 +242,6 @@ internal sealed partial class MessageBroker
 
     /// <summary>A topic, or nothing if there is none of that name.</summary>
     public TopicDescription? FindTopic(string topic) => _state.Topics.Find(topic)?.Describe();
-
-    /// <summary>
-    /// Works out what it means that entries up to <paramref name="lastRemoved"/> go, to be proposed as an entry of
-    /// <see cref="EntryKind.Command"/>. Nothing if they are gone already, are not all applied, or are not in the log. Applying
-    /// waits meanwhile: for one read of the log.
-    /// </summary>
-    public TrimLog? PlanTrim(LogIndex lastRemoved)
-    {
-        lock (_applyGate)
-        {
-            return lastRemoved <= Trim.LastRemoved || lastRemoved > AppliedIndex
-                ? null
-                : new TrimPlanner(_state.Topics, _log).Plan(lastRemoved, AppliedIndex, _state.LogBytes);
-        }
-    }
 
     /// <summary>
     /// What the retention of topics lets go, to be proposed as an entry of <see cref="EntryKind.Command"/>; nothing if nothing

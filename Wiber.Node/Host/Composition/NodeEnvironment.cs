@@ -2,8 +2,6 @@ using Wiber.Client.Services;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Digests;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
@@ -35,9 +33,9 @@ internal sealed record NodeEnvironment(
 }
 
 /// <summary>The readings that the node takes from its synchronized clock. The simulator overrides them to bypass synchronization.</summary>
-internal class NodeClocks(IClockSource source, int driftPpmMax, MessageBroker broker)
+internal class NodeClocks(IClockSource source, int driftPpmMax)
 {
-    public SynchronizedClock Clock { get; } = new(source, new DriftLimit(driftPpmMax)) { MayStep = () => broker.Supports(ClusterFeature.TimeGaps) };
+    public SynchronizedClock Clock { get; } = new(source, new DriftLimit(driftPpmMax));
 
     public virtual bool IsConfirmed() => Clock.IsConfirmed;
 
@@ -49,5 +47,5 @@ internal class NodeClocks(IClockSource source, int driftPpmMax, MessageBroker br
 
     public virtual ElapsedTime ReadRunningTime() => ElapsedTime.Of(Clock.Source);
 
-    public virtual CalendarReading ReadCalendar() => Clock.ReadCalendar(broker.Supports(ClusterFeature.CalendarSteps));
+    public virtual CalendarReading ReadCalendar() => Clock.ReadCalendar();
 }

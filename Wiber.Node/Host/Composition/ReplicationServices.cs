@@ -22,15 +22,17 @@ internal sealed class ReplicationServices
         (Retirement, Request) = (health.Retirement, new BootstrapRequest(env.Disk));
         Core = new RaftCore(env.Decorate(CreateRaftOptions(env, clocks, storage, health)), env.Decorate(env.Data.State));
         ReplicaOptions options = env.Decorate(CreateReplicaOptions(env, health.Digests, health.Health.Disk));
+        var roleChanged = new JobSignal();
         env.Replica.Attach(new Replica.Replica(Core, env.Replica, clocks.Timestamps, options, change =>
         {
             env.Replica.OnRoleChanged(change);
             clocks.Synchronizer.NoteRole(change);
             env.Data.Log.ExpectsReaders = change.Role == Role.Leader;
             delays.Wake();
+            roleChanged.Set();
         }));
         AddBootstrap(env, health.Health);
-        env.Jobs.Add([new VersionRaiser(env.Data.Broker, env.Replica.GetStatus, () => env.Peers.AllowedVersion, env.Logger)], VersionSignal);
+        env.Jobs.Add([new VersionRaiser(env.Data.Broker, env.Replica.GetStatus, () => env.Peers.AllowedVersion, env.Logger)], roleChanged);
     }
 
     public RaftCore Core { get; }
@@ -38,9 +40,6 @@ internal sealed class ReplicationServices
     public Retirement Retirement { get; }
 
     public BootstrapRequest Request { get; }
-
-    /// <summary>Wakes the <see cref="VersionRaiser"/>.</summary>
-    public JobSignal VersionSignal { get; } = new();
 
     private static RaftOptions CreateRaftOptions(NodeEnvironment env, ClockServices clocks, StorageServices storage, HealthServices health) => new()
     {
@@ -61,7 +60,7 @@ internal sealed class ReplicationServices
         ProposalTimeoutAfterLossTicks = ToTicks(env.Settings.Cluster.Raft.ElectionTimeoutMsMax),
         HandoverTicks = ToTicks(Math.Max(HandoverMsMin, env.Settings.Cluster.Raft.ElectionTimeoutMsMax)),
         FirstReadId = (ulong)env.Random.NextInt64(),
-        ClusterVersion = () => env.Data.Broker.StateVersion,
+        ClusterVersion = () => env.Data.Broker.ClusterVersion,
         IsDiskFull = () => env.Replica.IsDiskFull,
         IsStoreSlow = () => disk.IsStoreSlow,
         IsRetired = () => Retirement.IsRetired,

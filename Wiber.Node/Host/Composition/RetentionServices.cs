@@ -19,13 +19,11 @@ internal sealed class RetentionServices : IDisposable
         {
             Status = env.Replica.GetStatus,
             Limits = () => new RetentionLimits(env.Settings.Log.RetentionBytes, env.Settings.Log.RetentionMs),
-            FlushState = data.Store.Flush,
             Archived = () => storage.Archiver.Removable,
             IsReclaiming = () => storage.Archiver.IsReclaiming,
             IsAtReserve = () => storage.Disk.Space.Level >= SpaceLevel.Reserve,
             MayHoldLog = storage.Disk.MayHoldLog,
             IsDiskFull = () => storage.Disk.Budget.FullDisk is not null,
-            IsStateConfirmed = () => digests.IsConfirmed,
             IsTopicConfirmed = digests.IsTopicConfirmed,
             RequestRemovePrefix = env.Replica.RequestRemovePrefix,
         });

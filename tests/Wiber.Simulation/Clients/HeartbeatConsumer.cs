@@ -48,7 +48,7 @@ internal sealed class HeartbeatConsumer
         {
             Poll(_inFlight);
         }
-        else if (_call.Leader.IsUp && _call.Leader.Broker.Supports(ClusterFeature.KafkaMembers))
+        else if (_call.Leader.IsUp && _call.Leader.Broker.IsWritable)
         {
             _inFlight = Choose();
             _call.Begin(Proposal.Of(EntryKind.Command, _inFlight.Encode()));

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
@@ -45,7 +44,7 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
         else if (!world.IsHealed && NowUs >= _nextUs)
         {
             _call.FollowLeader();
-            if (_call.Leader.IsUp && _call.Leader.Broker.Supports(ClusterFeature.JobRows) && Choose() is { } proposal)
+            if (_call.Leader.IsUp && _call.Leader.Broker.IsWritable && Choose() is { } proposal)
             {
                 _isInFlight = true;
                 _call.Begin(proposal);

@@ -121,8 +121,8 @@ internal sealed class KafkaProducer
     /// <summary>Asks for an id first, and for the topic when it is not there.</summary>
     private void Ask()
     {
-        // As the port for Kafka clients does, which waits until all nodes know what they need.
-        if (!_call.Leader.IsUp || _call.Leader.Broker.ClusterVersion < ClusterVersion.Kafka)
+        // As the port for Kafka clients does, which waits until the history has begun.
+        if (!_call.Leader.IsUp || !_call.Leader.Broker.IsWritable)
         {
             _call.LookElsewhere();
             _nextUs = _world.Events.NowUs + _call.RetryUs;

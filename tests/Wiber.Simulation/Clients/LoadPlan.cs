@@ -6,8 +6,7 @@ namespace Wiber.Simulation.Clients;
 /// <summary>What a seed's clients ask for, beside messages. Intervals are in microseconds on average, 0 for never.</summary>
 internal sealed class LoadPlan
 {
-    private readonly long _kafkaUs;
-    private readonly long _archiveUs;
+    private readonly long _upgradeUs;
 
     public LoadPlan(Random random)
     {
@@ -17,13 +16,13 @@ internal sealed class LoadPlan
         MessageDeletionIntervalUs = Interval(random, 100_000, 2_000_000);
         Consumers = random.Next(3) > 0 ? 0 : random.Next(1, 6);
         Producers = random.Next(3) == 0 ? 0 : random.Next(1, 4);
-        _kafkaUs = random.Next(2) == 0 ? 0 : random.Next(10_000_000);
+        long earlyUs = random.Next(2) == 0 ? 0 : random.Next(10_000_000);
         KafkaConsumers = random.Next(3) > 0 ? 0 : random.Next(1, 6);
-        _archiveUs = random.Next(4) switch
+        _upgradeUs = random.Next(4) switch
         {
             0 => long.MaxValue,
-            1 => _kafkaUs + random.Next(20_000_000),
-            _ => _kafkaUs,
+            1 => earlyUs + random.Next(20_000_000),
+            _ => earlyUs,
         };
         ReclaimIntervalUs = Interval(random, 1_000_000, 15_000_000);
         CompactedKeys = random.Next(3) == 0 ? 0 : random.Next(2, 40);
@@ -68,9 +67,7 @@ internal sealed class LoadPlan
 
     /// <summary>The newest cluster version that all nodes support at a time.</summary>
     public int VersionAt(long nowUs) =>
-        FillsDisks || SynchronizesClocks || nowUs >= _archiveUs ? ClusterVersion.Newest
-        : nowUs >= _kafkaUs ? ClusterVersion.Kafka
-        : ClusterVersion.First;
+        FillsDisks || SynchronizesClocks || nowUs >= _upgradeUs ? ClusterVersion.Newest : ClusterVersion.Baseline;
 
     private static int Interval(Random random, int min, int max) => random.Next(2) == 0 ? 0 : random.Next(min, max);
 }

@@ -1,4 +1,3 @@
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
@@ -26,7 +25,7 @@ internal sealed class OwnerClient(World world, IReadOnlyList<SimulatedNode> node
         }
 
         _call.FollowLeader();
-        if (_call.Leader.IsUp && _call.Leader.Broker.Supports(ClusterFeature.Owners))
+        if (_call.Leader.IsUp && _call.Leader.Broker.IsWritable)
         {
             world.Tally.Add("owner commands");
             _call.Begin(Proposal.Of(EntryKind.Command, Choose().Encode()));
@@ -36,8 +35,7 @@ internal sealed class OwnerClient(World world, IReadOnlyList<SimulatedNode> node
     private OwnerCommand Choose()
     {
         string owner = Pick(OwnerModel.Owners);
-        ClaimKind kind = Pick(Array.FindAll(
-            Enum.GetValues<ClaimKind>(), each => each != ClaimKind.Handover || _call.Leader.Broker.Supports(ClusterFeature.Handovers)));
+        ClaimKind kind = Pick(Enum.GetValues<ClaimKind>());
         long? max = world.Chance(300) ? null : world.Random.Next(1, 100);
         return world.Random.Next(8) switch
         {

@@ -1,6 +1,5 @@
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -68,7 +67,7 @@ internal sealed class ProducerConnection(World world, Random random, SimulatedNo
         bool isThere = topic?.Partitions.Count > target.Partition;
         RecordNumbers? inTurn = _runs.Follow(
             target.Topic, target.Partition, isThere ? topic!.Number : ProducerRuns.NoTopic, node.Core.CurrentTerm, numbers, count);
-        if (node.Core.Role != Role.Leader || node.Broker.ClusterVersion < ClusterVersion.Kafka)
+        if (node.Core.Role != Role.Leader || !node.Broker.IsWritable)
         {
             Refuse(ProposalStatus.NoLeader);
         }

@@ -82,13 +82,13 @@ internal sealed class QueueWorker
 
         (_call, _nextUs) = (null, _world.Events.NowUs + _random.Next(10_000, _restUsMax));
         SimulatedNode leader = _client.Preferred;
-        if (!leader.IsUp || !leader.Broker.Supports(ClusterFeature.JobRows))
+        if (!leader.IsUp || !leader.Broker.IsWritable)
         {
             _client.Preferred = _nodes[_random.Next(_nodes.Count)];
             return;
         }
 
-        if (_random.Next(40) == 0 && leader.Core.Role == Role.Leader && leader.Broker.Supports(ClusterFeature.DeclaredQueues))
+        if (_random.Next(40) == 0 && leader.Core.Role == Role.Leader)
         {
             leader.Do(leader.Life, () => Declare(leader));
         }
@@ -113,14 +113,13 @@ internal sealed class QueueWorker
     {
         int attempts = _random.Next(5);
         var backoff = new RetryBackoff(_random.Next(1_000), 8_000);
-        bool hasLimits = leader.Broker.Supports(ClusterFeature.StartLimits);
         int startsPerSecond = QueueModel.StartsPerSecond * (_world.Mutant == Mutant.RateLimitDoubled ? 2 : 1);
         var declaration = new QueueDeclaration(leader.Broker, Group, policy => policy with
         {
             Attempts = attempts,
             Backoff = backoff,
-            Rate = hasLimits && backoff.FirstMs % 3 == 0 ? new(startsPerSecond, 1_000) : default,
-            StartWithinMs = hasLimits && backoff.FirstMs % 2 == 0 ? QueueModel.StartWithinMs : 0,
+            Rate = backoff.FirstMs % 3 == 0 ? new(startsPerSecond, 1_000) : default,
+            StartWithinMs = backoff.FirstMs % 2 == 0 ? QueueModel.StartWithinMs : 0,
         })
         {
             RetentionMs = _random.Next(3) == 0 ? null : _random.Next(_random.Next(2) == 0 ? 2_000 : 20_000),

@@ -1,5 +1,4 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -57,7 +56,7 @@ internal sealed class ScheduleClient(World world, IReadOnlyList<SimulatedNode> n
         }
 
         _call.FollowLeader();
-        if (_call.Leader.IsUp && _call.Leader.Broker.Supports(ClusterFeature.Schedules) && Choose(_call.Leader.Broker) is { } command)
+        if (_call.Leader.IsUp && _call.Leader.Broker.IsWritable && Choose(_call.Leader.Broker) is { } command)
         {
             _isInFlight = true;
             _call.Begin(Proposal.Of(EntryKind.Command, command.Encode()));

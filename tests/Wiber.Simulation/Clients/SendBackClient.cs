@@ -1,6 +1,5 @@
 using Wiber.Client.Messages;
 using Wiber.Node.Background.Jobs;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
@@ -30,7 +29,7 @@ internal sealed class SendBackClient(World world, IReadOnlyList<SimulatedNode> n
 
         _call.FollowLeader();
         SimulatedNode leader = _call.Leader;
-        if (leader.IsUp && leader.Core.Role == Role.Leader && leader.Broker.Supports(ClusterFeature.JobRows)
+        if (leader.IsUp && leader.Core.Role == Role.Leader && leader.Broker.IsWritable
             && model.Queue.Letters.TryDequeue(out JobId dead) && model.Topics.Find(dead.Partition.Topic) is { } topic)
         {
             _call.Begin(EncodeForOtherGroup(topic.Name, dead));

@@ -98,7 +98,7 @@ internal sealed class SimulatedClient
             return;
         }
 
-        bool mayCompact = _world.Load.CompactedKeys > 0 && _client.Preferred is { IsUp: true, Broker.HasArchive: true };
+        bool mayCompact = _world.Load.CompactedKeys > 0;
         _topic = mayCompact && _random.Next(2) == 0
             ? CompactedTopic
             : _world.Oracle.Topics[_random.Next(_world.Oracle.Topics.Count)];

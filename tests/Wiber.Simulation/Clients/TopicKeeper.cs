@@ -1,4 +1,3 @@
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -35,7 +34,7 @@ internal sealed class TopicKeeper
             (world.Load.RaiseIntervalUs, Raise),
             (world.Load.TopicDeletionIntervalUs, DeleteTopic),
             (world.Load.MessageDeletionIntervalUs, DeleteMessage),
-            (world.Load.ReclaimIntervalUs, () => _call.Leader.Broker.HasArchive ? new Reclaim() : null),
+            (world.Load.ReclaimIntervalUs, () => new Reclaim()),
             (world.Load.PolicyIntervalUs, ChangePolicy),
         ];
         _duties = [.. duties.Where(duty => duty.IntervalUs > 0)];
@@ -113,7 +112,6 @@ internal sealed class TopicKeeper
     /// <summary>Only one topic has a key in every message.</summary>
     private AlterTopic? ChangePolicy() =>
         Pick() is { Config: var config } topic && !topic.Name.EndsWith(JobOutput.TopicSuffix, StringComparison.Ordinal)
-        && _call.Leader.Broker.Supports(ClusterFeature.CompactionChanges)
             ? new AlterTopic(topic.Name, topic.Name == SimulatedClient.CompactedTopic
                 ? config with { Compaction = _random.Next(3) == 0 ? null : new CompactionConfig(false, _random.Next(3_000), 0) }
                 : config with { DeletesFinished = !config.DeletesFinished })

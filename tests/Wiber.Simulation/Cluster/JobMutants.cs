@@ -25,8 +25,7 @@ internal static class JobMutants
                 schedule, broker.FindConfig(ScheduleModel.Name)!, schedule.NextUs, schedule.NextUs + (2 * ScheduleModel.PeriodUs));
         }
 
-        if (mutant is Mutant.TrimCutsOneTooMany or Mutant.DelayedRemovedUndelivered or Mutant.DelayedJobWokenEarly
-                or Mutant.DeadlineCountsDouble
+        if (mutant is Mutant.DelayedRemovedUndelivered or Mutant.DelayedJobWokenEarly or Mutant.DeadlineCountsDouble
             && batch.Proposals is [.., { Kind: EntryKind.Command } last]
             && BrokerCommand.TryDecode(last.Record.Span.Slice(LogRecordHeader.Bytes, last.BodyBytes), out BrokerCommand? command))
         {
@@ -55,8 +54,6 @@ internal static class JobMutants
 
     private static BrokerCommand Change(Mutant mutant, BrokerCommand command, MessageBroker broker) => (mutant, command) switch
     {
-        (Mutant.TrimCutsOneTooMany, TrimLog trim) =>
-            trim with { Cuts = [.. trim.Cuts.Select(cut => cut with { BaseOffset = cut.BaseOffset + 1 })] },
         (Mutant.DeadlineCountsDouble, EnforceDeadline tick) => tick with { WaitedMs = tick.WaitedMs * 2 },
         (Mutant.DelayedJobWokenEarly, MaintainQueue { CalendarUs: > 0 } wake) => wake with { CalendarUs = wake.CalendarUs + 2_000_000 },
         (Mutant.DelayedRemovedUndelivered, TrimPartitions { Beginnings: [var first] })

@@ -91,7 +91,6 @@ internal sealed partial class SimulatedNode : IJobScheduler
         ArchiverParts archiver => archiver with { Pace = () => Interleave(life), Options = _profile.Archive },
         RetentionParts retention => _profile.Narrow(retention, () => _brokerStore.IsFull) with
         {
-            FlushState = _world.Mutant == Mutant.PrefixRemovedBeforeFlush ? () => Broker.AppliedIndex : retention.FlushState,
             Archived = () => _world.Mutant == Mutant.SegmentsRemovedBeforeArchived && Broker.HasArchive ? _brokerStore.Flush() : retention.Archived(),
             IsTopicConfirmed = _world.Mutant == Mutant.RetentionNotConfirmed ? _ => true : retention.IsTopicConfirmed,
         },

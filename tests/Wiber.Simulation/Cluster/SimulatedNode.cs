@@ -255,7 +255,7 @@ internal sealed partial class SimulatedNode
     private void Assemble(NodeData data, int life)
     {
         var settings = new LiveSettings(Config!, ClusterFile.EntryOf(Name), () => Config!);
-        var clocks = new SimulatedReadings(_world, Clock, Broker);
+        var clocks = new SimulatedReadings(_world, Clock);
         Runtime = new NodeRuntime(new NodeEnvironment(settings, _owned!, data, clocks, _world.Random, this, this, this, NullLogger.Instance)
         {
             Marker = Marker,

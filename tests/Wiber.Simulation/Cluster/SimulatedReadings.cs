@@ -1,4 +1,3 @@
-using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Host.Composition;
 using Wiber.Simulation.Runs;
@@ -6,7 +5,7 @@ using Wiber.Simulation.Runs;
 namespace Wiber.Simulation.Cluster;
 
 /// <summary>Only the clock drill synchronizes clocks. In other runs, every fault of a wall clock reaches the timestamps.</summary>
-internal sealed class SimulatedReadings(World world, SimulatedClock machine, MessageBroker broker) : NodeClocks(machine, DriftPpmMax, broker)
+internal sealed class SimulatedReadings(World world, SimulatedClock machine) : NodeClocks(machine, DriftPpmMax)
 {
     public const int DriftPpmMax = 50;
 
@@ -17,7 +16,7 @@ internal sealed class SimulatedReadings(World world, SimulatedClock machine, Mes
     public override bool IsConfirmed() => !IsSynchronized || base.IsConfirmed();
 
     public override ClockReading ReadForTimestamps() =>
-        world.Mutant == Mutant.TimestampsIgnoreSleep ? new ClockReading(Clock.ReadCalendar(followsSteps: false).Time.Us, 0)
+        world.Mutant == Mutant.TimestampsIgnoreSleep ? new ClockReading(ReadWithoutSteps().Time.Us, 0)
         : IsSynchronized ? base.ReadForTimestamps()
         : new ClockReading(Machine.WallUs, null);
 
@@ -38,9 +37,13 @@ internal sealed class SimulatedReadings(World world, SimulatedClock machine, Mes
         return world.Mutant switch
         {
             Mutant.DelayedDeliveredEarly => reading with { Time = reading.Time + TimeSpan.FromSeconds(1) },
-            Mutant.CalendarIgnoresSteps => Clock.ReadCalendar(followsSteps: false),
+            Mutant.CalendarIgnoresSteps => ReadWithoutSteps(),
             Mutant.CalendarFollowsOneClock => reading with { Time = new CalendarTime(Machine.WallUs) },
             _ => reading,
         };
     }
+
+    private CalendarReading ReadWithoutSteps() => Clock.ReadCalendar() is { IsAgreed: true }
+        ? new CalendarReading(new CalendarTime(Clock.Read().TimeUs - Clock.SteppedUs), IsAgreed: true)
+        : Clock.ReadCalendar();
 }

@@ -1,3 +1,4 @@
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -173,7 +174,7 @@ internal sealed class BootstrapDrill(
             node.Runtime.Replication.Request.Submit();
         }
 
-        var write = new PendingProposal(Proposal.Of(EntryKind.Command, new RaiseVersion(node.Broker.ClusterVersion, LogIndex.Zero).Encode()));
+        var write = new PendingProposal(Proposal.Of(EntryKind.Command, new RaiseVersion(ClusterVersion.Baseline, LogIndex.Zero).Encode()));
         node.Offer(new Proposed([write]));
         return write;
     }

@@ -22,7 +22,7 @@ internal sealed class AdmittingLeader : ILogReader
     private readonly QuotaClocks _clocks;
     private uint _checksum;
 
-    public AdmittingLeader(Func<long> nowMs, int version = ClusterVersion.Newest)
+    public AdmittingLeader(Func<long> nowMs)
     {
         _clocks = new QuotaClocks(nowMs, () => new Timestamp((nowMs() + 1) * 1_000));
         Broker = new MessageBroker(new MemoryBrokerStore(), this);
@@ -36,7 +36,7 @@ internal sealed class AdmittingLeader : ILogReader
             new DiskBudget(),
             NullLogger.Instance,
             clocks: _clocks);
-        Commit(new RaiseVersion(version, LogIndex.Zero));
+        Commit(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero));
     }
 
     public MessageBroker Broker { get; }

@@ -110,12 +110,6 @@ public enum Mutant
     /// <summary>The last piece of a received snapshot is left out of what is written.</summary>
     LastSnapshotPieceDropped,
 
-    /// <summary>Old segments are removed although the state that they led to is not safe.</summary>
-    PrefixRemovedBeforeFlush,
-
-    /// <summary>A trim removes one message more than there is in the entries that go.</summary>
-    TrimCutsOneTooMany,
-
     /// <summary>An id is another one in each partition.</summary>
     IdsOfPartitions,
 

@@ -1,17 +1,8 @@
 using System.Security.Cryptography;
-using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Lifecycle;
-using Wiber.Node.Api.Admission;
-using Wiber.Node.Api.Problems;
-using Wiber.Node.Background;
-using Wiber.Node.Background.DiskSpace;
-using Wiber.Node.Broker.Commands;
-using Wiber.Node.Broker.StateMachine;
-using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Broker;
 using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Api;
@@ -46,23 +37,6 @@ public sealed class StorageUsageTests(SingleNode node) : IClassFixture<SingleNod
         Assert.Equal((5, 5, 0), await MeasureAsync(client, "a"));
         Assert.Contains(
             "wiber_topic_live_bytes{topic=\"a\"} 50", await node.Http.GetStringAsync("/metrics"), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void A_reclaim_is_rejected_until_all_nodes_know_the_archive()
-    {
-        var broker = new MessageBroker(new MemoryBrokerStore(), new TestLog());
-        var admission = new AdmissionControl(
-            needsTokens: false,
-            node.Get<LiveSettings>(),
-            broker,
-            node.Get<AdmissionControl>().Limits,
-            new DiskBudget(),
-            NullLogger.Instance);
-
-        ProblemException rejection = Assert.Throws<ProblemException>(() => admission.RequireCommand(default, new Reclaim()));
-
-        Assert.Contains("requires cluster version 3, not 1", rejection.Problem.Detail, StringComparison.Ordinal);
     }
 
     private static async Task PublishAsync(WiberClient client, string topic, int count)

@@ -1,5 +1,4 @@
 using Wiber.Node.Api.Cluster;
-using Wiber.Node.Background;
 
 namespace Wiber.UnitTests.Api;
 
@@ -7,25 +6,23 @@ namespace Wiber.UnitTests.Api;
 public sealed class VersionGateTests
 {
     [Fact]
-    public async Task A_client_wakes_the_raiser_and_waits_for_it()
+    public async Task A_client_waits_for_the_raise()
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         var raised = new TaskCompletionSource();
-        var raiser = new JobSignal();
 
-        Task held = new VersionGate(() => !raised.Task.IsCompleted, raiser, int.MaxValue).WaitAsync(deadline.Token);
+        Task held = new VersionGate(() => !raised.Task.IsCompleted, int.MaxValue).WaitAsync(deadline.Token);
 
-        await raiser.WaitAsync(Timeout.Infinite, deadline.Token);
         Assert.False(held.IsCompleted);
         raised.SetResult();
         await held;
     }
 
     [Fact]
-    public async Task The_gate_stays_open_after_its_timeout()
+    public async Task Clients_are_not_held_again_after_the_timeout()
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        var gate = new VersionGate(() => true, new JobSignal(), timeoutMs: 1);
+        var gate = new VersionGate(() => true, timeoutMs: 1);
 
         await gate.WaitAsync(deadline.Token);
 

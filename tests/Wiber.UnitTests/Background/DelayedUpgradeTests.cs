@@ -3,7 +3,6 @@ using Wiber.Client.Messages;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.DiskSpace;
-using Wiber.Node.Background.Legacy;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateMachine;
@@ -13,6 +12,7 @@ using Wiber.Node.Replica;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker;
 using PlannedDelivery = Wiber.Client.Api.PlannedDelivery;
+using PlannedDeliveryHeaders = Wiber.Client.Api.PlannedDeliveryHeaders;
 
 namespace Wiber.UnitTests.Background;
 
@@ -20,6 +20,8 @@ namespace Wiber.UnitTests.Background;
 public sealed class DelayedUpgradeTests
 {
     private const string Target = "later";
+
+    private static readonly PlannedDelivery Planned = new() { Topic = Target, Time = DateTimeOffset.UnixEpoch.AddSeconds(1) };
 
     private readonly TestLog _log = new() { InitialVersion = ClusterVersion.Kafka };
     private readonly MessageBroker _broker;
@@ -32,8 +34,7 @@ public sealed class DelayedUpgradeTests
         _log.AppendCommand(new RaiseVersion(ClusterVersion.Kafka, LogIndex.Zero));
         _log.AppendTopic(Target);
         _log.AppendTopic(PlannedDelivery.WaitingTopic);
-        var planned = new PlannedDelivery { Topic = Target, Time = DateTimeOffset.UnixEpoch.AddSeconds(1) };
-        _waiting = _log.AppendMessages(PlannedDelivery.WaitingTopic, new TestMessage("x") { Headers = [.. planned.ToHeaders()] }).Index;
+        _waiting = _log.AppendMessages(PlannedDelivery.WaitingTopic, new TestMessage("x") { Headers = [.. Planned.ToHeaders()] }).Index;
         _broker.ApplyAll(_log);
         _job = new DelayedDeliveryJob(
             _broker,
@@ -46,18 +47,8 @@ public sealed class DelayedUpgradeTests
     [Fact]
     public void A_delivery_that_is_repeated_after_the_upgrade_is_a_duplicate()
     {
-        AppendWithUnknownOutcome(_job.Run(0));
+        _log.AppendMessages(Target, new TestMessage("x") { Id = $"{_waiting}.0" });
         Upgrade();
-
-        Assert.Equal(["x"], Deliver());
-    }
-
-    [Fact]
-    public void A_delivery_is_not_repeated_while_the_first_one_may_still_be_applied()
-    {
-        LogEntry upgrade = _log.AppendCommand(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero));
-        AppendWithUnknownOutcome(_job.Run(0));
-        _broker.Apply(upgrade);
 
         Assert.Equal(["x"], Deliver());
     }
@@ -65,7 +56,8 @@ public sealed class DelayedUpgradeTests
     [Fact]
     public void A_message_whose_renewal_was_interrupted_shares_its_id_with_the_copy()
     {
-        AppendWithUnknownOutcome(new DelayRenewal(_broker).Renew(() => { }));
+        var id = new MessageHeader(PlannedDeliveryHeaders.Id, $"{_waiting}.0");
+        _log.AppendMessages(PlannedDelivery.WaitingTopic, new TestMessage("x") { Headers = [.. Planned.ToHeaders(), id] });
         Upgrade();
 
         Assert.Equal(["x"], Deliver());
@@ -80,9 +72,12 @@ public sealed class DelayedUpgradeTests
         Assert.Equal(["x", "x"], Deliver());
     }
 
+    [Fact]
+    public void Nothing_is_delivered_before_the_upgrade() => Assert.Empty(Deliver());
+
     private void Upgrade()
     {
-        _log.AppendCommand(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero));
+        _log.AppendCommand(new RaiseVersion(ClusterVersion.Baseline, LogIndex.Zero));
         _broker.ApplyAll(_log);
     }
 

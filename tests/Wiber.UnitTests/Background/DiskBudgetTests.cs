@@ -93,24 +93,12 @@ public sealed class DiskBudgetTests
     }
 
     [Fact]
-    public void A_follower_that_cannot_fall_behind_limits_the_cluster_and_is_named()
+    public void An_empty_follower_does_not_stop_producers()
     {
-        Update(Voter("n1", 50_000), Voter("n2", 300), Voter("n3", 50_000));
-
-        Assert.Null(_budget.Take(300));
-        Assert.Equal("n2", _budget.Take(1)?.Id.Value);
-    }
-
-    [Theory]
-    [InlineData(true, null)]
-    [InlineData(false, "n3")]
-    public void An_empty_follower_stops_producers_only_if_it_may_run_an_earlier_release(bool isUpgraded, string? full)
-    {
-        _budget.AllCanFallBehind = isUpgraded;
         VoterDisk empty = Voter("n3", 3_000);
         Update(Yielding("n1", 3_000), Yielding("n2", 3_000), empty with { Disk = empty.Disk! with { LogBytes = 0 } });
 
-        Assert.Equal(full, _budget.Take(3_000)?.Id.Value);
+        Assert.Null(_budget.Take(3_000));
     }
 
     [Fact]
@@ -199,18 +187,7 @@ public sealed class DiskBudgetTests
     }
 
     [Fact]
-    public void A_recovering_voter_stops_producers_but_does_not_restrict_the_leader_to_deletes()
-    {
-        VoterDisk full = Exhausted("n1");
-        VoterDisk[] voters = [full with { Disk = full.Disk! with { IsRecovering = true } }, Voter("n2", 50_000), Voter("n3", 50_000)];
-        _budget.Update(voters, majority: 2, Position, isBallastLow: true, isLeader: true);
-
-        Assert.Equal("n1", _budget.Take(1)?.Id.Value);
-        Assert.False(_budget.IsDepleted);
-    }
-
-    [Fact]
-    public void Released_voters_and_voters_without_a_reserve_set_no_limit()
+    public void Voters_without_a_report_or_a_reserve_set_no_limit()
     {
         var off = new VoterDisk(new NodeId("n1"), new PeerDisk { Node = "n1" });
         Update(off, new VoterDisk(new NodeId("n2"), null), Exhausted("n3"));

@@ -1,5 +1,4 @@
 using Wiber.Node.Background;
-using Wiber.Node.Background.Legacy;
 using Wiber.Node.Replica;
 using Wiber.UnitTests.Api.OpenApi;
 
@@ -16,12 +15,5 @@ internal static class JobSteps
             batch.Submit(node.Get<ReplicaLoop>().TryPropose, resumed.SetResult);
             await resumed.Task.WaitAsync(TimeSpan.FromSeconds(30));
         }
-    }
-
-    public static async Task<bool> RenewDelayedAsync(this SingleNode node)
-    {
-        bool isRenewed = false;
-        await node.SubmitAsync(new DelayRenewal(node.Broker).Renew(() => isRenewed = true));
-        return isRenewed;
     }
 }

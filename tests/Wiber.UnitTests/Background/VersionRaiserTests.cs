@@ -1,8 +1,15 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Node.Background.Bootstrap;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
+using Wiber.Node.Raft;
+using Wiber.Node.Replica;
+using Wiber.Simulation.StateStore;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
+using Wiber.UnitTests.Broker;
 
 namespace Wiber.UnitTests.Background;
 
@@ -14,17 +21,29 @@ public sealed class VersionRaiserTests(SingleNode node) : IClassFixture<SingleNo
         () => Task.FromResult(node.Broker.ClusterVersion == ClusterVersion.Newest), "the version to be raised");
 
     [Theory]
-    [InlineData(MessageVersion.First, ClusterVersion.First)]
-    [InlineData(2, ClusterVersion.First)]
-    [InlineData(MessageVersion.Kafka, ClusterVersion.Kafka)]
-    [InlineData(MessageVersion.Archive, ClusterVersion.Archive)]
-    [InlineData(MessageVersion.Conditions, ClusterVersion.Conditions)]
-    [InlineData(MessageVersion.Terms, ClusterVersion.Schedules)]
-    [InlineData(MessageVersion.Clocks, ClusterVersion.Clocks)]
-    [InlineData(MessageVersion.JobRecords, ClusterVersion.JobRecords)]
-    [InlineData(MessageVersion.JobRows, ClusterVersion.JobRows)]
-    [InlineData(MessageVersion.JobConditions, ClusterVersion.JobConditions)]
+    [InlineData(MessageVersion.Baseline, ClusterVersion.Baseline)]
     [InlineData(MessageVersion.DeadlineReasons, ClusterVersion.DeadlineReasons)]
     public void A_member_that_does_not_know_more_keeps_it_down(int messageVersion, int allowed) =>
         Assert.Equal(allowed, VersionRaiser.AllowedBy((ushort)messageVersion));
+
+    [Theory]
+    [InlineData(ClusterVersion.First, false)]
+    [InlineData(ClusterVersion.JobRows, false)]
+    [InlineData(ClusterVersion.Baseline, true)]
+    [InlineData(ClusterVersion.Newest, true)]
+    public void An_old_or_restored_cluster_becomes_writable_while_a_member_is_down(int stored, bool isRestored)
+    {
+        var log = new TestLog();
+        LogIndex last = log.AppendCommand(new RaiseVersion(stored, LogIndex.Zero)).Index;
+        var broker = new MessageBroker(new MemoryBrokerStore(), log) { RestoredTo = isRestored ? last : LogIndex.Zero };
+        broker.ApplyAll(log);
+        var raiser = new VersionRaiser(
+            broker, () => node.Get<ReplicaLoop>().Status, () => VersionRaiser.AllowedBy(MessageVersion.Baseline), NullLogger.Instance);
+        Assert.False(broker.IsWritable);
+
+        broker.Apply(log.Append(Assert.Single(raiser.Run(0).First().Proposals)));
+
+        Assert.Equal((true, Math.Max(stored, ClusterVersion.Baseline)), (broker.IsWritable, broker.ClusterVersion));
+        Assert.Empty(raiser.Run(0));
+    }
 }

@@ -43,12 +43,24 @@ internal static class BrokerProbe
         }
     }
 
+    /// <summary>The trim of a cluster without an archive; null if the entries are trimmed already, or not applied yet.</summary>
+    public static TrimLog? PlanTrim(this MessageBroker broker, TestLog log, LogIndex last)
+    {
+        if (last <= broker.Trim.LastRemoved || last > broker.AppliedIndex)
+        {
+            return null;
+        }
+
+        // A cluster with an archive ignores the command.
+        return broker.HasArchive ? new TrimLog(last, []) : log.Trims.Plan(last, broker.AppliedIndex);
+    }
+
     /// <summary>The command that removes the messages up to a log entry at the broker's cluster version, or null.</summary>
-    public static BrokerCommand? PlanRemoval(this MessageBroker broker, LogIndex last)
+    public static BrokerCommand? PlanRemoval(this MessageBroker broker, TestLog log, LogIndex last)
     {
         if (!broker.HasArchive)
         {
-            return broker.PlanTrim(last);
+            return broker.PlanTrim(log, last);
         }
 
         PartitionBeginning[] beginnings =

@@ -154,7 +154,7 @@ public sealed class DeletedMessageTests
         Assert.Equal([10, 12, 14, 16, 18], _store.Load().Holes.Select(hole => hole.Offset));
 
         // Retention of the whole log does the same.
-        Assert.Equal(6, Apply(_broker.PlanRemoval(_broker.AppliedIndex)!).RemovedCount);
+        Assert.Equal(6, Apply(_broker.PlanRemoval(_log, _broker.AppliedIndex)!).RemovedCount);
         Restart();
         Assert.Empty(_store.Load().Holes);
     }

@@ -99,7 +99,7 @@ public sealed class SnapshotTests : IDisposable
             _broker.Apply(_log.AppendMessages("t", new TestMessage("a")));
         }
 
-        _broker.Apply(_log.AppendCommand(_broker.PlanRemoval(old.StateIndex.Next)!));
+        _broker.Apply(_log.AppendCommand(_broker.PlanRemoval(_log, old.StateIndex.Next)!));
         _broker.Checkpoint(_store);
         _log.RemovePrefix(old.StateIndex);
         Assert.Equal(old.SnapshotId, _source.Read(old.SnapshotId, 10, 10).SnapshotId);

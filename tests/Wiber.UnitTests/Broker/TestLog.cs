@@ -6,6 +6,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.UnitTests.Broker.Retention.Legacy;
 
 namespace Wiber.UnitTests.Broker;
 
@@ -19,6 +20,8 @@ internal sealed class TestLog : ILogReader
 
     /// <summary>The cluster version before the first entry. Set it before <see cref="TestBroker.Open"/>.</summary>
     public int InitialVersion { get; set; } = ClusterVersion.Newest;
+
+    public TrimPlanner Trims => field ??= new TrimPlanner(this);
 
     public Term Term { get; set; } = new(1);
 

@@ -73,7 +73,7 @@ public sealed class SingleMessageTests
     [MemberData(nameof(Messages))]
     public void Stored_it_is_what_json_is(OutgoingMessage message)
     {
-        _broker.Apply(_log.AppendCommand(new RaiseVersion(ClusterVersion.Kafka, LogIndex.Zero)));
+        _broker.Apply(_log.AppendCommand(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero)));
         foreach (int? partition in new int?[] { null, 2 })
         {
             TopicDescription topic = Topic(partitions: 5);
@@ -91,15 +91,12 @@ public sealed class SingleMessageTests
     }
 
     [Fact]
-    public void What_is_no_text_waits_until_every_node_can_read_it()
+    public void A_binary_key_is_accepted_but_not_the_numbers_of_a_Kafka_producer()
     {
         var batch = new MessageBatchWriter();
         Assert.True(SingleMessage.TryEncode("t", OutgoingMessage.Text("x") with { KeyBytes = new byte[] { 255 } }, Identity, batch));
         Problem Refuse() => Assert.Throws<ProblemException>(() => _publisher.Place(default, Topic(1), batch.Body.Span, false)).Problem;
 
-        Assert.Equal((ProblemCode.NotReady, 503), (Refuse().Code, Refuse().Status));
-        Assert.StartsWith("not all nodes are upgraded yet", Refuse().Detail, StringComparison.Ordinal);
-        _broker.Apply(_log.AppendCommand(new RaiseVersion(ClusterVersion.Kafka, LogIndex.Zero)));
         _publisher.Place(default, Topic(1), batch.Body.Span, false);
 
         batch.Begin("t", 0, new RecordNumbers(1, 0, 0));

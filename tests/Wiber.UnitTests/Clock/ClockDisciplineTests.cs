@@ -489,7 +489,7 @@ public sealed class ClockDisciplineTests
     }
 
     [Fact]
-    public void A_step_applies_neither_to_earlier_events_nor_before_the_upgrade()
+    public void A_step_does_not_apply_to_earlier_events()
     {
         Become(term: 1);
         MeasureCalendar(0, 0);
@@ -500,7 +500,6 @@ public sealed class ClockDisciplineTests
 
         Assert.Equal(before.Us, _clock.FindDate(before).Us);
         Assert.Equal(_clock.ReadCalendar().Time, _clock.FindDate(after));
-        Assert.Equal(after.Us, _clock.ReadCalendar(followsSteps: false).Time.Us);
     }
 
     /// <summary>Runs a round. The peers' wall clocks and the result are seconds ahead of this node's wall clock.</summary>

@@ -17,11 +17,11 @@ public sealed class ControlStreamTests(SingleNode node) : IClassFixture<SingleNo
     [Fact]
     public void A_heartbeat_overtakes_entries_that_the_peer_has_not_read()
     {
-        PeerHello hello = _peer.HelloTo(node.Cluster.Name, node.Get<NodeId>(), sendsPings: true) with { AcceptsControl = true };
+        PeerHello hello = _peer.HelloTo(node.Cluster.Name, node.Get<NodeId>());
         Stream stream = _peer.Connect(node.Get<NodeConfig>().PeerUri, hello);
         _peer.AcceptLink();
-        FakePeer.Repeat(() => stream.Write(Ping), until: () => _peer.HasConnection);
-        Stream control = _peer.AcceptLink();
+        FakePeer.Repeat(() => stream.Write(Ping), until: () => _peer.HasControlConnection);
+        Stream control = _peer.AcceptControl();
         Assert.True(PeerPing.TryRead(FakePeer.Read(control), out _));
 
         PeerLink link = node.Get<PeerNetwork>().FindLink(_peer.Id)!;

@@ -15,6 +15,8 @@ internal sealed class FakePeer : IDisposable
 
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly List<IDisposable> _connections = [];
+    private readonly Queue<Stream> _requests = new();
+    private readonly Queue<Stream> _controlRequests = new();
 
     public FakePeer()
     {
@@ -26,13 +28,15 @@ internal sealed class FakePeer : IDisposable
 
     public NodeAddress Address { get; }
 
-    /// <summary>Whether the node has opened a connection that <see cref="Accept"/> has not returned yet.</summary>
-    public bool HasConnection => _listener.Pending();
+    /// <summary>Whether the node has opened a connection that <see cref="Accept"/> has not returned yet. A control stream does not count.</summary>
+    public bool HasConnection => HasArrived(_requests);
 
-    public static byte[] Frame(RaftMessage message)
+    public bool HasControlConnection => HasArrived(_controlRequests);
+
+    public static byte[] Frame(RaftMessage message, ushort version = MessageVersion.Newest)
     {
         byte[] frame = new byte[PeerFrame.HeaderBytes];
-        PeerFrame.WriteHeader(frame, message, PeerProtocol.Group, payloadBytes: 0);
+        PeerFrame.WriteHeader(frame, message, PeerProtocol.Group, payloadBytes: 0, version);
         return frame;
     }
 
@@ -55,8 +59,7 @@ internal sealed class FakePeer : IDisposable
         }
     }
 
-    public PeerHello HelloTo(string cluster, NodeId node, bool sendsPings) =>
-        new(cluster, PeerProtocol.Group, Id, Address, node) { SendsPings = sendsPings };
+    public PeerHello HelloTo(string cluster, NodeId node) => new(cluster, PeerProtocol.Group, Id, Address, node);
 
     /// <summary>Opens a stream to a node.</summary>
     public Stream Connect(Uri node, PeerHello hello)
@@ -73,19 +76,14 @@ internal sealed class FakePeer : IDisposable
     /// <summary>Waits for the node's next connection, reads the head of its request, and sends no response.</summary>
     public Stream Accept()
     {
-        Assert.True(_listener.Server.Poll(TimeSpan.FromMilliseconds(TimeoutMs), SelectMode.SelectRead), "the node did not connect");
-        NetworkStream stream = Keep(_listener.AcceptTcpClient());
-        ReadHead(stream);
-        return stream;
+        Repeat(() => { }, until: () => HasConnection);
+        return _requests.Dequeue();
     }
 
     /// <summary>Waits for the node's next connection, and accepts its stream.</summary>
-    public Stream AcceptLink()
-    {
-        Stream stream = Accept();
-        stream.Write("HTTP/1.1 100 Continue\r\n\r\n"u8);
-        return stream;
-    }
+    public Stream AcceptLink() => Continue(Accept());
+
+    public Stream AcceptControl() => Continue(_controlRequests.Dequeue());
 
     /// <summary>Rejects new connections; the open ones stay open.</summary>
     public void StopListening() => _listener.Stop();
@@ -94,6 +92,12 @@ internal sealed class FakePeer : IDisposable
     {
         _connections.ForEach(connection => connection.Dispose());
         _listener.Dispose();
+    }
+
+    private static Stream Continue(Stream stream)
+    {
+        stream.Write("HTTP/1.1 100 Continue\r\n\r\n"u8);
+        return stream;
     }
 
     private static string ReadHead(Stream stream)
@@ -107,6 +111,24 @@ internal sealed class FakePeer : IDisposable
         }
 
         return head.ToString();
+    }
+
+    private bool HasArrived(Queue<Stream> wanted)
+    {
+        while (wanted.Count == 0 && _listener.Pending())
+        {
+            NetworkStream stream = Keep(_listener.AcceptTcpClient());
+            try
+            {
+                (ReadHead(stream).Contains(PeerProtocol.ControlPath, StringComparison.Ordinal) ? _controlRequests : _requests).Enqueue(stream);
+            }
+            catch (IOException)
+            {
+                // The node has abandoned the connection before its request.
+            }
+        }
+
+        return wanted.Count > 0;
     }
 
     private NetworkStream Keep(TcpClient client)

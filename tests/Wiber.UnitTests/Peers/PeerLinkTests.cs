@@ -25,7 +25,7 @@ public sealed class PeerLinkTests
         var self = new NodeId("n1", 1);
         var hello = new PeerHello("c", 1, self, Here, new NodeId("n2", 2));
         var traffic = new PeerTraffic(self, new PeerIsolation(), new PeerMessageLog(() => 0, () => 0));
-        var options = new PeerLinkOptions(hello, () => [Here], _ => { }, null, () => null, new PeerConnector(null), new PeerLiveness());
+        var options = new PeerLinkOptions(hello, () => [Here], _ => { }, null, () => false, new PeerConnector(null), new PeerLiveness());
         await using var link = new PeerLink(options, traffic, http, NullLogger.Instance, error => Assert.Fail(error.Message));
 
         link.Start();

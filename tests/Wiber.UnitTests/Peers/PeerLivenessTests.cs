@@ -18,15 +18,16 @@ namespace Wiber.UnitTests.Peers;
 /// </summary>
 public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime
 {
-    private static readonly byte[] Rejection = FakePeer.Frame(new RequestVoteReply(Term.Zero, IsGranted: false, IsPreVote: true));
-
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(1);
 
     private readonly FakePeer _peer = new();
     private readonly ManualClock _clock = new();
+    private readonly RecordedLog _log = new();
     private PeerServer? _server;
 
     private PeerNetwork Network { get; set; } = null!;
+
+    private PeerHello Hello => _peer.HelloTo(node.Cluster.Name, node.Get<NodeId>());
 
     private PeerLiveness Liveness => new()
     {
@@ -51,7 +52,7 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
     [Fact]
     public void An_idle_link_is_pinged_and_is_replaced_when_the_peer_receives_nothing()
     {
-        Stream stream = Connect(sendsPings: true);
+        Stream stream = Connect();
         Stream link = _peer.AcceptLink();
         for (int i = 0; i < 2; i++)
         {
@@ -62,7 +63,9 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
         Assert.True(Network.IsConnected(_peer.Id));
 
         _clock.Advance(Liveness.GracePeriod + Tick);
-        stream.Write(FakePeer.Frame(PeerPing.Create(isReceiving: false)));
+
+        // Release 0.8.0 uses the first version until it has a stream from this node.
+        stream.Write(FakePeer.Frame(PeerPing.Create(isReceiving: false), MessageVersion.First));
 
         AssertReconnects();
     }
@@ -72,7 +75,7 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
     {
         // The stream opens last, so that its timeout cannot expire before the request is in flight.
         Uri address = Listen(Liveness with { SilenceTimeout = TimeSpan.FromMilliseconds(200) });
-        Network.TryAddSender(HelloOf(sendsPings: true));
+        Network.TryAddSender(Hello);
         FakePeer.Read(_peer.AcceptLink());
         using var http = new HttpClient(Network.Connector.CreateHandler(Timeout.InfiniteTimeSpan));
         Task<string> request = http.GetStringAsync(_peer.Address.Peers);
@@ -80,7 +83,7 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
         _peer.StopListening();
         _clock.Advance(Liveness.GracePeriod + Tick);
 
-        Stream stream = _peer.Connect(address, HelloOf(sendsPings: true));
+        Stream stream = _peer.Connect(address, Hello);
 
         Assert.Equal(-1, stream.ReadByte());
 
@@ -91,7 +94,7 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
     [Fact]
     public void A_slow_peer_keeps_its_connections()
     {
-        Stream stream = Connect(sendsPings: true);
+        Stream stream = Connect();
         FakePeer.Read(_peer.AcceptLink());
         PeerLink link = Network.FindLink(_peer.Id)!;
         byte[] ping = FakePeer.Frame(PeerPing.Create(isReceiving: true));
@@ -118,39 +121,10 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
     }
 
     [Fact]
-    public void A_link_to_a_released_node_counts_as_connected_while_that_node_replies()
-    {
-        Stream stream = Connect(sendsPings: false);
-        Stream link = _peer.AcceptLink();
-        FakePeer.Read(link);
-        _clock.Advance(Liveness.SilenceTimeout);
-        Assert.False(Network.IsConnected(_peer.Id));
-        FakePeer.Repeat(() => stream.Write(Rejection), until: () => Network.IsConnected(_peer.Id));
-
-        // A leader whose inbound stream is dead still sends requests. Each step waits for a ping, so the node has time to read them.
-        byte[] request = FakePeer.Frame(new ReadIndex(Term.Zero, 1));
-        FakePeer.Repeat(
-            () =>
-            {
-                stream.Write(request);
-                FakePeer.Read(link);
-                _clock.Advance(Liveness.SilenceTimeout / 20);
-            },
-            until: () => !Network.IsConnected(_peer.Id));
-    }
-
-    [Theory]
-    [InlineData(4, true)]
-    [InlineData(5, true)]
-    [InlineData(6, false)]
-    public void A_rejected_pre_vote_of_a_released_node_reaches_Raft_only_with_a_higher_term(uint term, bool isPingReply) => Assert.Equal(
-        isPingReply, PeerPing.IsReply(new RequestVoteReply(new Term(term), IsGranted: false, IsPreVote: true), new Term(5)));
-
-    [Fact]
-    public async Task A_link_to_a_released_node_is_replaced_without_replies()
+    public async Task A_link_is_replaced_if_the_peer_opens_no_stream()
     {
         await using PeerNetwork network = StartNetwork(Liveness);
-        network.TryAddSender(HelloOf(sendsPings: false));
+        AddAsMember(network);
         FakePeer.Read(_peer.AcceptLink());
 
         _clock.Advance(Liveness.ReplyTimeout + Tick);
@@ -159,30 +133,51 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
     }
 
     [Fact]
-    public async Task A_link_to_a_released_node_is_replaced_when_that_node_reconnects()
+    public async Task A_peer_of_an_older_release_is_rejected_with_the_remedy_until_it_is_upgraded()
+    {
+        const string Remedy = "stop all nodes, then start the new build";
+        Uri address = Listen(Liveness);
+        AddAsMember(Network);
+        using var http = new HttpClient();
+        using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(address, PeerProtocol.StreamPath));
+        (Hello with { Version = MessageVersion.Baseline - 1 }).WriteTo(request);
+
+        using HttpResponseMessage response = await http.SendAsync(request);
+
+        Assert.Equal(HttpStatusCode.Forbidden, response.StatusCode);
+        Assert.Contains(Remedy, await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Contains(Remedy, Network.FindProblem(_peer.Id), StringComparison.Ordinal);
+        Assert.Contains(_log.Lines, line => line.Contains(Remedy, StringComparison.Ordinal));
+
+        _peer.Connect(address, Hello with { Version = MessageVersion.Baseline });
+        Assert.DoesNotContain(Remedy, Network.FindProblem(_peer.Id) ?? "", StringComparison.Ordinal);
+    }
+
+    /// <summary>An older release rejects the frame, so it cannot receive an entry that would stop it.</summary>
+    [Fact]
+    public async Task A_frame_for_a_peer_of_an_unknown_version_has_the_baseline_version()
     {
         await using PeerNetwork network = StartNetwork(Liveness);
-        network.TryAddSender(HelloOf(sendsPings: false));
-        FakePeer.Read(_peer.AcceptLink());
-        _clock.Advance(Liveness.GracePeriod + Tick);
+        AddAsMember(network);
 
-        network.TryAddSender(HelloOf(sendsPings: false));
+        byte[] frame = new byte[PeerFrame.HeaderBytes];
+        _peer.AcceptLink().ReadExactly(frame);
 
-        AssertReconnects();
+        Assert.Equal(FakePeer.Frame(PeerPing.Create(isReceiving: false), MessageVersion.Baseline), frame);
     }
 
     [Fact]
     public async Task A_peer_that_closes_a_working_stream_is_presumed_down_until_its_host_responds()
     {
         await using PeerNetwork network = StartNetwork(Liveness with { GracePeriod = TimeSpan.FromHours(1) });
-        network.TryAddSender(HelloOf(sendsPings: true));
+        network.TryAddSender(Hello);
         PeerLink link = network.FindLink(_peer.Id)!;
 
         link.NotePeerDisconnected(network.Liveness.SilenceTimeout);
         Assert.False(link.IsPresumedDown);
         link.NotePeerDisconnected(network.Liveness.PingInterval);
         Assert.True(link.IsPresumedDown);
-        network.TryAddSender(HelloOf(sendsPings: true));
+        network.TryAddSender(Hello);
         Assert.False(link.IsPresumedDown);
 
         link.NotePeerDisconnected(TimeSpan.Zero);
@@ -194,13 +189,13 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
     public async Task A_follower_that_cannot_reply_to_its_leader_is_not_ready()
     {
         // The peer never accepts the node's link. It raises its term each time, because the node elects itself again.
-        Stream stream = _peer.Connect(node.Get<NodeConfig>().PeerUri, HelloOf(sendsPings: true));
+        Stream stream = _peer.Connect(node.Get<NodeConfig>().PeerUri, Hello);
 
         await TestCluster.WaitUntilAsync(
             async () =>
             {
                 // This node has the default read timeout, and closes the stream if a busy machine delays the test.
-                stream = node.Get<PeerNetwork>().FindLink(_peer.Id) is null ? _peer.Connect(node.Get<NodeConfig>().PeerUri, HelloOf(sendsPings: true)) : stream;
+                stream = node.Get<PeerNetwork>().FindLink(_peer.Id) is null ? _peer.Connect(node.Get<NodeConfig>().PeerUri, Hello) : stream;
                 Term term = node.Get<ReplicaLoop>().Status.Term.Next;
                 await stream.WriteAsync(FakePeer.Frame(new AppendEntries(term, LogIndex.Zero, Term.Zero, [], LogIndex.Zero, 0)));
                 using HttpResponseMessage response = await node.Http.GetAsync("/readyz");
@@ -210,9 +205,10 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
             "/readyz to report the link");
     }
 
-    private PeerHello HelloOf(bool sendsPings) => _peer.HelloTo(node.Cluster.Name, node.Get<NodeId>(), sendsPings);
+    private Stream Connect() => _peer.Connect(Listen(Liveness), Hello);
 
-    private Stream Connect(bool sendsPings) => _peer.Connect(Listen(Liveness), HelloOf(sendsPings));
+    private void AddAsMember(PeerNetwork network) =>
+        network.Update(new Membership([new Member(_peer.Id, MemberRole.Voter, "127.0.0.1", 1, _peer.Address.Peers.Port)]));
 
     /// <summary>The steps end the link's backoff, and are too small to reach the timeout of its next attempt.</summary>
     private void AssertReconnects()
@@ -226,7 +222,7 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
         int port = FreePorts.Pick(1)[0];
         Network = StartNetwork(liveness);
         var streams = new PeerEndpoint(
-            node.Cluster.Name, PeerProtocol.Group, node.Get<NodeId>(), Network, node.Get<ReplicaLoop>(), NullLogger.Instance);
+            node.Cluster.Name, PeerProtocol.Group, node.Get<NodeId>(), Network, node.Get<ReplicaLoop>(), _log.CreateLogger("n1"));
         _server = new PeerServer(
             new PeerServerOptions([IPAddress.Loopback], port, null, new ResourceLimit(8), _ => true, streams.HandleAsync, streams),
             NullLogger.Instance);

@@ -66,35 +66,18 @@ public sealed class PeerNetworkTests : IAsyncLifetime
         PeerHello second = HelloOf(new NodeId("n2", 2));
         PeerHello third = HelloOf(new NodeId("n3", 3));
         _network.Update(new Membership([MemberOf(Self), MemberOf(second.From), MemberOf(third.From)]));
-        Assert.Equal(MessageVersion.First, _network.CommonVersion);
+        Assert.Equal(MessageVersion.Baseline, _network.CommonVersion);
 
         _network.TryAddSender(second);
-        Assert.Equal(MessageVersion.First, _network.CommonVersion);
+        Assert.Equal(MessageVersion.Baseline, _network.CommonVersion);
 
         // A later build knows more; that is nothing to this one.
         _network.TryAddSender(third with { Version = MessageVersion.Newest + 1 });
         Assert.Equal(MessageVersion.Newest, _network.CommonVersion);
 
         // It was replaced by an older build, whose stream came before the end of the other one was noticed.
-        _network.TryAddSender(third with { Version = MessageVersion.First });
-        Assert.Equal(MessageVersion.First, _network.CommonVersion);
-    }
-
-    [Fact]
-    public void Only_a_connected_peer_with_an_older_version_is_known_to_have_no_archive()
-    {
-        PeerHello current = HelloOf(new NodeId("n2", 2));
-        PeerHello older = current with { Version = MessageVersion.Kafka };
-        Assert.False(_network.PredatesArchive(current.From));
-
-        _network.TryAddSender(current);
-        Assert.False(_network.PredatesArchive(current.From));
-
-        _network.TryAddSender(older);
-        Assert.True(_network.PredatesArchive(current.From));
-
-        _network.RemoveSender(older);
-        Assert.False(_network.PredatesArchive(current.From));
+        _network.TryAddSender(third with { Version = MessageVersion.Baseline });
+        Assert.Equal(MessageVersion.Baseline, _network.CommonVersion);
     }
 
     private static Member MemberOf(NodeId id) => new(id, MemberRole.Voter, "127.0.0.1", 1, 2);

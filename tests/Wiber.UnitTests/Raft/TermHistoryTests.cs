@@ -1,4 +1,3 @@
-using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.UnitTests.Raft.Harness;
 
@@ -21,9 +20,9 @@ public sealed class TermHistoryTests
     }
 
     [Theory]
-    [InlineData(MessageVersion.Schedules, 0, 4)]
-    [InlineData(MessageVersion.Terms, 2, 2)]
-    public void A_follower_keeps_the_entries_whose_terms_it_does_not_receive(ushort version, ulong commit, ulong last)
+    [InlineData(false, 0, 4)]
+    [InlineData(true, 2, 2)]
+    public void A_follower_keeps_the_entries_whose_terms_it_does_not_receive(bool hasTerms, ulong commit, ulong last)
     {
         InstallSnapshot? request = null;
         RaftGroup first = WithFollower([1, 1, 2, 2]);
@@ -31,7 +30,7 @@ public sealed class TermHistoryTests
         first.Heal().Tick(3 * RaftGroup.ElectionTimeoutTicksMax);
         RaftGroup group = WithFollower([1, 1, 2, 2]);
 
-        group[3].Step(group[1].Id, PeerFrame.ForVersion(request!, version));
+        group[3].Step(group[1].Id, hasTerms ? request! : request! with { Base = request.Base with { Terms = TermHistory.Empty } });
 
         Assert.Equal((commit, last), (group[3].Commit, group[3].Last));
     }

@@ -22,7 +22,7 @@ public sealed partial class ReplicaTests
     private readonly Recorder _output = new();
     private readonly Node.Replica.Replica _replica;
     private ulong _persisted;
-    private int _clusterVersion = ClusterVersion.First;
+    private int _clusterVersion = ClusterVersion.Newest;
     private long _wallUs = 1_800_000_000_000_000;
     private bool _isClockConfirmed = true;
 
@@ -67,19 +67,25 @@ public sealed partial class ReplicaTests
     }
 
     [Theory]
-    [InlineData(ClusterVersion.Kafka, false)]
-    [InlineData(ClusterVersion.Archive, true)]
-    public void A_group_is_appended_only_if_the_cluster_version_has_all_its_commands(int version, bool isAppended)
+    [InlineData(ClusterVersion.First, 1)]
+    [InlineData(ClusterVersion.Baseline - 1, 1)]
+    [InlineData(ClusterVersion.Baseline, 3)]
+    public void Below_the_baseline_only_the_raise_is_appended(int version, int appended)
     {
         BecomeLeader();
         _clusterVersion = version;
         LogIndex before = _replica.Status.LastIndex;
-        PendingProposal[] group = [Pending(ProposalAcks.Quorum), new(Proposal.Of(EntryKind.Command, new Reclaim().Encode()))];
+        PendingProposal[] proposals =
+        [
+            new(Proposal.Of(EntryKind.Command, new RaiseVersion(ClusterVersion.Baseline, LogIndex.Zero).Encode())),
+            new(Proposal.Of(EntryKind.Command, new DeleteTopic("t").Encode())),
+            new(Proposal.Of(EntryKind.Messages, [])),
+        ];
 
-        Propose(group);
+        Array.ForEach(proposals, each => Propose([each]));
 
-        Assert.Equal(isAppended ? 2UL : 0, _replica.Status.LastIndex - before);
-        Assert.All(group, each => Assert.Equal(!isAppended, each.IsRefused));
+        Assert.Equal((ulong)appended, _replica.Status.LastIndex - before);
+        Assert.Equal(proposals[appended..], proposals.Where(each => each.IsRefused));
     }
 
     [Fact]

@@ -4,7 +4,6 @@ using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
@@ -103,8 +102,7 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
         JobId[] deleted = await messages.DeleteAsync(context, async () =>
         {
             StoredMessage[] pending = [.. delayed.Select(FindPending).OfType<StoredMessage>().DistinctBy(each => each.Offset)];
-            if (broker.Supports(ClusterFeature.JobRows) && broker.FindTopic(Topic) is { } topic
-                && (!cancels || broker.Groups.IsOnlyReader(reader.Queue, topic.Number)))
+            if (broker.FindTopic(Topic) is { } topic && (!cancels || broker.Groups.IsOnlyReader(reader.Queue, topic.Number)))
             {
                 bool[] areJobs = await Task.WhenAll(
                     pending.Select(each => messages.TryStoreAsJobAsync(each, IdOf(each), topic, context.Request)));

@@ -199,7 +199,6 @@ internal sealed class AclHandler(NodeSecurity security, TokenChanges tokenChange
             KafkaError error = exception switch
             {
                 KafkaException known => known.Error,
-                ProblemException { Problem.Code: ProblemCode.NotUpgraded } => KafkaError.UnsupportedVersion,
 
                 // Admin clients retry this code, and both changes are idempotent.
                 ProblemException { Problem.Status: StatusCodes.Status503ServiceUnavailable }

@@ -50,10 +50,7 @@ internal sealed class ConsumerHeartbeatHandler(
                 return new ConsumerGroupHeartbeatResponse { ErrorCode = (short)error };
             }
 
-            return broker.Supports(ClusterFeature.KafkaMembers)
-                ? await UpdateAsync(request, call)
-                : Fail(
-                    call, KafkaError.UnsupportedVersion, "group.protocol=consumer is not available until all nodes are upgraded");
+            return await UpdateAsync(request, call);
         }
         catch (KafkaException exception)
         {

@@ -4,7 +4,6 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.State;
@@ -57,16 +56,14 @@ internal sealed class GroupCoordinator(
         _stop.Dispose();
     }
 
-    /// <summary>Whether the cluster has nodes that serve Kafka clients but do not know transactions.</summary>
-    public bool LacksTransactions => broker.Supports(ClusterFeature.KafkaClients) && !broker.Supports(ClusterFeature.Transactions);
-
     /// <summary>
     /// Whether this node answers for groups now. One that began to lead a moment ago first applies what was committed before.
     /// </summary>
     public async ValueTask<KafkaError> EnterAsync(CancellationToken ended)
     {
+        // Until a restored cluster is writable, its groups have the members of the backup.
         ReplicaStatus status = loop.Status;
-        if (status.Role != Role.Leader || !broker.Supports(ClusterFeature.KafkaClients))
+        if (status.Role != Role.Leader || !broker.IsWritable)
         {
             // Even without a leader: only NOT_COORDINATOR makes every client look up the coordinator again.
             return status.Role == Role.Leader ? KafkaError.CoordinatorNotAvailable : KafkaError.NotCoordinator;
@@ -167,7 +164,7 @@ internal sealed class GroupCoordinator(
     /// Whether the limits allow a join. The log enforces them too, but only at SyncGroup, whose errors librdkafka does not report.
     /// </summary>
     public bool HasRoom(JoinGroupRequest request, int groupsMax) =>
-        (broker.Groups.HasGroup(request.GroupId) || broker.Groups.Count < Math.Min(groupsMax, broker.Groups.CountMax))
+        (broker.Groups.HasGroup(request.GroupId) || broker.Groups.Count < groupsMax)
         && (_running.Count < GroupLimits.MembersMax || _running.ContainsKey(request.GroupId))
         && _running.Values.Sum(group => group.DataBytes) + request.Protocols.Sum(protocol => (long)protocol.Metadata.Length)
             <= ClassicLimits.DataBytesOfAllMax;

@@ -262,8 +262,7 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
         {
             var partition = new TopicPartition(number!.Value, each.PartitionIndex);
             PartitionOffset? offset =
-                new KafkaCommit(each.CommittedOffset, each.CommittedLeaderEpoch, each.CommittedMetadata ?? "")
-                .Encode(partition, broker.ClusterVersion);
+                new KafkaCommit(each.CommittedOffset, each.CommittedLeaderEpoch, each.CommittedMetadata ?? "").Encode(partition);
             if ((offset is null ? KafkaError.OffsetMetadataTooLarge : FindRestoreError(topic.Name, each)) is { } error)
             {
                 errors[partition] = error;

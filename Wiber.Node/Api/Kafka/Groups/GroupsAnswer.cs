@@ -39,8 +39,6 @@ internal sealed class GroupsAnswer(
         KafkaAddress? leader = await findCoordinator(call.Ended);
         (KafkaError error, string? text) = request.KeyType is not (GroupKey or TransactionKey)
                 ? (KafkaError.InvalidRequest, "Wiber does not support share groups; use a consumer group")
-            : request.KeyType == TransactionKey && coordinator.LacksTransactions
-                ? (KafkaError.TransactionalIdAuthorizationFailed, "transactions are not available until all nodes are upgraded")
             : leader is null ? (KafkaError.CoordinatorNotAvailable, "the cluster has no leader; retry shortly")
             : (KafkaError.None, (string?)null);
         (int id, string host, int port) = error == KafkaError.None ? leader! : new KafkaAddress(-1, "", -1);

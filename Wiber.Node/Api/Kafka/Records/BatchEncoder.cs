@@ -24,10 +24,8 @@ internal static class BatchEncoder
     /// <param name="numbers">The producer's sequence numbers, or null if it is not idempotent.</param>
     /// <param name="batch">The records.</param>
     /// <param name="nowMs">The leader's time, for the topic's timestamp limits.</param>
-    /// <param name="allowsOverflow">Whether every node can expand an <see cref="OverflowHeader"/>.</param>
     /// <exception cref="KafkaException">A record is invalid.</exception>
-    public static List<EncodedBatch> Encode(
-        TopicDescription topic, int partition, RecordNumbers? numbers, RecordBatch batch, long nowMs, bool allowsOverflow)
+    public static List<EncodedBatch> Encode(TopicDescription topic, int partition, RecordNumbers? numbers, RecordBatch batch, long nowMs)
     {
         (long Min, long Max) allowedMs = FindAllowedTimes(topic.Config.Kafka, nowMs);
         var encoded = new List<EncodedBatch>(1);
@@ -47,11 +45,6 @@ internal static class BatchEncoder
             if (record.Key is null && topic.Config.Compaction is not null)
             {
                 throw MissingKeys(topic.Name, batch);
-            }
-
-            if (!allowsOverflow && record.HeaderCount > MessageBatchLimits.WideHeadersMax)
-            {
-                throw KafkaProblems.Of(MessageBatchError.TooManyHeaders);
             }
 
             if (recordBytesMax is { } bytesMax)

@@ -66,7 +66,6 @@ internal sealed class ScramCredentialsHandler(TokenChanges tokens, bool hasToken
         problem.Code switch
         {
             ProblemCode.TokensDisabled => KafkaError.SecurityDisabled,
-            ProblemCode.NotUpgraded => KafkaError.UnsupportedVersion,
             ProblemCode.Unauthorized or ProblemCode.Forbidden => KafkaError.ClusterAuthorizationFailed,
             _ when problem.Status >= StatusCodes.Status500InternalServerError => KafkaError.RequestTimedOut,
             _ => KafkaError.PolicyViolation,

@@ -37,7 +37,6 @@ internal sealed class TransactionHandler(
         var sent = new ProducerEpoch(request.ProducerId, request.ProducerEpoch);
         (KafkaError error, ProducerEpoch producer) =
             request.TransactionTimeoutMs <= 0 || request.TransactionTimeoutMs > clusterConfig.Limits.KafkaTransactionTimeoutMsMax
-            || (request.TransactionTimeoutMs > TransactionLimits.TimeoutMsMax && !broker.Supports(ClusterFeature.LongTransactions))
                 ? Fail(KafkaError.InvalidTransactionTimeout)
             : (sent.ProducerId < 0) != (sent.Epoch < 0) ? Fail(KafkaError.InvalidRequest)
             : await ProposeAsync(

@@ -1,7 +1,6 @@
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Transactions;
 
@@ -45,7 +44,6 @@ internal sealed record TransactionalProduce(KafkaError Error, long? ProducerId =
             error = await cluster.ConfirmAsync(call.Ended);
         }
 
-        error = error == KafkaError.None && !broker.Supports(ClusterFeature.Transactions) ? KafkaError.InvalidTxnState : error;
         return new TransactionalProduce(error, broker.Transactions.FindProducerId(id), call.Version >= SecondProtocolVersion);
     }
 }

@@ -28,8 +28,7 @@ internal sealed class ForgottenDeadJobs(MessageBroker broker, Func<bool> isLeade
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        bool leads = isLeader() && broker.Supports(ClusterFeature.JobRows);
-        foreach ((string queue, long forgottenCount, OldLetters[] all) in leads ? broker.Jobs.ListOldLetters() : [])
+        foreach ((string queue, long forgottenCount, OldLetters[] all) in isLeader() ? broker.Jobs.ListOldLetters() : [])
         {
             OldLetters[] unsearched = Array.FindAll(all, letters => letters.UnclearCount == 0);
             bool areDead = unsearched.Sum(letters => Find(queue, letters).LongCount()) <= forgottenCount;

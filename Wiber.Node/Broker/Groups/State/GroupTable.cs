@@ -51,7 +51,7 @@ internal sealed class GroupTable
 
     public IReadOnlyCollection<ConsumerGroup> Paused => _paused;
 
-    public int CountMax => Supports(ClusterFeature.ManyGroups) ? GroupLimits.GroupsMax : GroupLimits.LegacyGroupsMax;
+    private int CountMax => Supports(ClusterFeature.ManyGroups) ? GroupLimits.GroupsMax : GroupLimits.LegacyGroupsMax;
 
     public JobRowTable JobRows { get; }
 

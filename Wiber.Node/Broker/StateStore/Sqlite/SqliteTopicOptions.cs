@@ -6,9 +6,8 @@ using Wiber.Node.Broker.Model;
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 
 /// <summary>
-/// Stores the key hash and Kafka configs of topics, and how far the timestamps of a partition are ahead. The tables stay empty
-/// until the cluster has <see cref="ClusterFeature.TopicOptions"/>. Writes are part of the transaction of
-/// <see cref="SqliteDeltaWriter"/>.
+/// Stores the key hash and Kafka configs of topics, and how far the timestamps of a partition are ahead. Writes are part of
+/// the transaction of <see cref="SqliteDeltaWriter"/>.
 /// </summary>
 internal sealed class SqliteTopicOptions(SqliteConnection connection) : IDisposable
 {

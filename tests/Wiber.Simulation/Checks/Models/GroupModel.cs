@@ -19,8 +19,6 @@ internal sealed class GroupModel(ModelTopics topics)
     /// <summary>Whether the last entry may change who is to have what.</summary>
     private bool _isRebalanced;
 
-    public bool KeepsEmptyKafkaGroups { get; set; }
-
     /// <summary>A command to a group is applied for the first time anywhere.</summary>
     public Expectation Apply(LogIndex index, GroupCommand command)
     {
@@ -303,7 +301,7 @@ internal sealed class GroupModel(ModelTopics topics)
 
     private void RemoveVoid()
     {
-        bool IsRemoved(ModelGroup group) => group.IsVoid && !(KeepsEmptyKafkaGroups && group.UsedUs is not null);
+        bool IsRemoved(ModelGroup group) => group.IsVoid && group.UsedUs is null;
 
         foreach (string name in _groups.Where(pair => IsRemoved(pair.Value)).Select(pair => pair.Key).ToArray())
         {

@@ -19,6 +19,7 @@ internal sealed class LogModel
     private readonly TransactionModel _transactions;
     private readonly OwnerModel _owners;
     private ulong _nextProducerId;
+    private bool _isRaised;
 
     public LogModel()
     {
@@ -56,6 +57,9 @@ internal sealed class LogModel
         {
             (Finished.Broker, Queue.Groups, Messages.FindTakenId) = (broker, broker.Groups, broker.FindTakenId);
             _expected.Add(Expect(entry));
+            Check.That(
+                _isRaised || entry.Kind is EntryKind.NoOp or EntryKind.Membership,
+                $"entry {entry.Index} was written before the cluster version was raised");
             Queue.NoteEntry(entry, _expected[^1]);
             Finished.Follow(entry.Index);
             _owners.Follow(entry.Index, broker);
@@ -178,7 +182,6 @@ internal sealed class LogModel
 
     private Expectation Expect(LogEntry entry, LogIndex index, BrokerCommand command) => command switch
     {
-        TrimLog trim => Offsets.Apply(index, trim),
         TrimPartitions { KeepsUnfinished: true } trim => Offsets.Apply(index, Finished.Limit(trim)),
         TrimPartitions { IsForLimits: true } trim => Offsets.Apply(index, Finished.Exempt(trim)),
         TrimPartitions trim => Offsets.Apply(index, trim),
@@ -238,9 +241,9 @@ internal sealed class LogModel
 
     private Expectation Raise(RaiseVersion raise)
     {
-        _groups.KeepsEmptyKafkaGroups |= ClusterFeature.EmptyKafkaGroups.IsIn(raise.Version);
-        Queue.EndsWithTopic |= ClusterFeature.JobRows.IsIn(raise.Version);
-        return Offsets.Apply(raise);
+        Check.That(raise.Version >= ClusterVersion.Baseline, $"a leader has proposed the cluster version {raise.Version}");
+        _isRaised = true;
+        return new Expectation(ApplyStatus.VersionRaised);
     }
 
     private Expectation ReserveIds(LogEntry entry)

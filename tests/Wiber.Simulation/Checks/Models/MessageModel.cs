@@ -18,7 +18,6 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
 {
     private readonly HashSet<ulong> _stored = [];
     private readonly HashSet<LogIndex> _conflicts = [];
-    private readonly Dictionary<(int Topic, ulong Number), int> _idBytes = [];
 
     /// <summary>Finds a taken id on the first node that has applied the entry.</summary>
     public Func<string, string, (int Partition, long Offset)?> FindTakenId { get; set; } = (_, _) => null;
@@ -216,13 +215,8 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
                 !isKnown || batch.ProducerId == 0,
                 $"entry {index} stores message {number} again, which is in topic {topic.Name} at {place} already");
 
-            // Cluster version 3 lengthens the id of a delayed message, and a deleted first copy cannot be compared.
-            // See "delayed messages" in docs/reference/upgrades.md#while-nodes-of-020-remain.
-            bool isUnrecognized = isKnown && topic.Partitions[place.Partition].IsHole(place.Offset)
-                && _idBytes[(topic.Number, number)] < batch.Current.Id.Length;
-
             // Retention around jobs may stop early, and forgets the ids of removed messages only as far as it gets.
-            isUnrecognized |= isKnown && topic.Partitions[place.Partition] is var earlier && place.Offset < earlier.ThinnedBefore
+            bool isUnrecognized = isKnown && topic.Partitions[place.Partition] is var earlier && place.Offset < earlier.ThinnedBefore
                 && earlier.IsHole(place.Offset) && FindTakenId(topic.Name, Encoding.UTF8.GetString(batch.Current.Id)) != place;
             if (isKnown && !isUnrecognized && topic.Partitions[place.Partition].RemembersId(place.Offset))
             {
@@ -235,7 +229,6 @@ internal sealed class MessageModel(ModelTopics topics, TransactionModel transact
             topic.Partitions[batch.Partition].Keys.Append(
                 Encoding.UTF8.GetString(batch.Current.Key), batch.Current.IsPayloadNull);
             topic.Places[number] = place;
-            _idBytes[(topic.Number, number)] = batch.Current.Id.Length;
             _stored.Add(number);
             places.Add(place);
             if (isKnown)

@@ -5,40 +5,14 @@ using Wiber.Node.Raft;
 namespace Wiber.Simulation.Checks.Models;
 
 /// <summary>
-/// Says where each partition must begin after a trim: at its first message in an entry that stays, or where its retention says.
+/// Says where each partition must begin after a trim.
 /// </summary>
 internal sealed class OffsetModel(ModelTopics topics)
 {
     private readonly Timeline<LogIndex> _reclaims = new(LogIndex.Zero);
-    private LogIndex _trimmed;
-    private bool _hasArchive;
 
     /// <summary>How many trims took something away.</summary>
     public int Trims { get; private set; }
-
-    /// <summary>A cluster with an archive ignores <see cref="TrimLog"/>.</summary>
-    public Expectation Apply(RaiseVersion raise)
-    {
-        _hasArchive |= raise.Version >= ClusterVersion.Archive;
-        return new Expectation(ApplyStatus.VersionRaised);
-    }
-
-    /// <summary>The oldest part of the log goes.</summary>
-    public Expectation Apply(LogIndex index, TrimLog trim)
-    {
-        if (_hasArchive || trim.LastRemoved <= _trimmed || trim.LastRemoved >= index)
-        {
-            return new Expectation(ApplyStatus.Advanced);
-        }
-
-        _trimmed = trim.LastRemoved;
-        foreach (ModelPartition partition in topics.Present.SelectMany(topic => topic.Partitions))
-        {
-            partition.BeginAt(index, partition.EndAt(trim.LastRemoved));
-        }
-
-        return Trimmed();
-    }
 
     /// <summary>Topics let go of what they need not keep.</summary>
     public Expectation Apply(LogIndex index, TrimPartitions trim)

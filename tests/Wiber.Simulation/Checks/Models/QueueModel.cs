@@ -53,9 +53,6 @@ internal sealed partial class QueueModel(ModelTopics topics)
     /// <summary>The jobs that have died, until a client sends them back.</summary>
     public Queue<JobId> Letters { get; } = new();
 
-    /// <summary>Whether deleting the topic of the declared queue removes its members.</summary>
-    public bool EndsWithTopic { get; set; }
-
     public bool HasDelayedJobs => _jobs.Exists(job => job.DelayedUntilUs < ModelJob.HeldUs);
 
     public bool Owns(ModelTopic? topic) => topic is not null && topic.Name == _policy?.Topic;
@@ -110,7 +107,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
         if (_policy is not null && topics.Find(_policy.Topic) is null)
         {
             _policy = null;
-            Array.ForEach(EndsWithTopic ? [.. _members.Keys] : Array.Empty<string>(), member => Leave(member, hasCrashed: false));
+            Array.ForEach(_members.Keys.ToArray(), member => Leave(member, hasCrashed: false));
         }
 
         Check.That(Groups.Jobs.FindPolicy(Name) == _policy, $"the queue does not have its declared policy after entry {index}");

@@ -153,6 +153,7 @@ internal sealed class ClusterClient
             ProposalStatus.NotLeader => Redirect(results[0].Leader),
             ProposalStatus.NoLeader or ProposalStatus.Superseded => Redirect(null),
             ProposalStatus.Overloaded => SimulatedTransport.Failure(AttemptOutcome.NotDone, WiberErrorCodes.Overloaded, 503),
+            ProposalStatus.NotUpgraded => SimulatedTransport.Failure(AttemptOutcome.NotDone, "not_ready", 503),
             _ => Unknown,
         };
     }

@@ -19,7 +19,7 @@ using Wiber.UnitTests.Broker;
 
 namespace Wiber.UnitTests.Api.Admission;
 
-/// <summary>Admission enforces the version, the right and the disk rule that a command declares.</summary>
+/// <summary>Admission enforces the right and the disk rule that a command declares.</summary>
 public sealed class CommandAdmissionTests
 {
     private readonly TestLog _log = new();
@@ -38,19 +38,9 @@ public sealed class CommandAdmissionTests
     }
 
     [Fact]
-    public void A_command_is_admitted_from_its_version_on()
-    {
-        for (int version = ClusterVersion.First; version <= ClusterVersion.Newest; version++)
-        {
-            Apply(new RaiseVersion(version, LogIndex.Zero));
-            Assert.All(SampleCommands.All, command => Assert.Equal(
-                command.Info.Right == ClientAction.None ? ProblemCode.Forbidden
-                : command.Info.Feature.IsIn(version) ? null
-                : command is TokenCommand ? ProblemCode.NotUpgraded
-                : ProblemCode.NotReady,
-                FindError("root", ApiRole.Admin, command)));
-        }
-    }
+    public void An_admin_can_propose_every_command_that_is_not_internal() => Assert.All(
+        SampleCommands.All,
+        command => Assert.Equal(command.Info.Right == ClientAction.None ? ProblemCode.Forbidden : null, FindError("root", ApiRole.Admin, command)));
 
     [Fact]
     public void A_reader_cannot_propose_any_command() =>

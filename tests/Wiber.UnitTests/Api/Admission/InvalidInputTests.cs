@@ -8,7 +8,6 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Raft;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Background;
 using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Api.Admission;
@@ -91,23 +90,5 @@ public sealed class InvalidInputTests : IAsyncLifetime
             () => _node.Get<LogProposer>().ChangeMembershipAsync(new MembershipChange.Add(member), default, CancellationToken.None));
 
         Assert.Equal(ProblemCode.InvalidNode, rejected.Problem.Code);
-    }
-
-    [Fact]
-    public async Task A_waiting_message_that_cannot_take_another_header_is_stored_again()
-    {
-        // Only a cluster that serves Kafka clients accepts 256 headers.
-        (await KafkaWire.ConnectAsync(_node)).Dispose();
-        using var client = new WiberClient([_node.Http.BaseAddress!], LongTimeouts.Client);
-        await client.CreateTopicAsync(new NewTopic { Topic = "full" });
-        var planned = new PlannedDelivery { Topic = "full", Time = DateTimeOffset.UtcNow.AddDays(7) };
-        MessageHeader[] headers =
-            [.. Enumerable.Repeat(new MessageHeader("h", ""), MessageBatchLimits.WideHeadersMax - 2), .. planned.ToHeaders()];
-        await client.PublishAsync(PlannedDelivery.WaitingTopic, OutgoingMessage.Text("a") with { HeaderList = headers });
-
-        Assert.True(await _node.RenewDelayedAsync());
-
-        Message copy = Assert.Single((await client.FetchAsync(PlannedDelivery.WaitingTopic, FetchStart.Earliest)).Messages);
-        Assert.Equal((1L, "a", "full"), (copy.Offset, copy.GetText(), PlannedDelivery.Find(copy)?.Topic));
     }
 }

@@ -17,6 +17,7 @@ public sealed class ForwardRuleTests
     [InlineData(null, "application/json; charset=utf-8", "/v1/topics")]
     [InlineData(null, Json, Messages)]
     [InlineData(null, Json, "/send")]
+    [InlineData(null, Json, "/v1/groups/g/commits")]
     [InlineData(null, null, "/v1/topics/t")]
     public void Who_would_lose_a_token_is_passed_on(string? name, string? contentType, string path) =>
         Assert.True(ForwardRule.IsForwarded(Ask(name, contentType, path)));
@@ -24,20 +25,8 @@ public sealed class ForwardRuleTests
     [Theory]
     [InlineData("Wiber.Client/0.1.0", Json, Messages)]
     [InlineData("Wiber.Client/0.1.0", null, "/v1/topics/t")]
-    // The first release had no name either.
-    [InlineData(null, Json, "/v1/groups/g/commits")]
-    [InlineData(null, Json, "/v1/topics/t")]
-    [InlineData(null, "application/vnd.wiber.batches", "/v1/batches")]
     public void Who_keeps_its_token_is_told_where_the_leader_is(string? name, string? contentType, string path) =>
         Assert.False(ForwardRule.IsForwarded(Ask(name, contentType, path)));
-
-    [Fact]
-    public void A_publish_of_the_first_release_is_known_by_its_producer()
-    {
-        HttpRequest request = Ask(null, Json, Messages);
-        request.Headers["Wiber-Producer"] = "7";
-        Assert.False(ForwardRule.IsForwarded(request));
-    }
 
     [Fact]
     public void Without_a_token_there_is_nothing_to_lose()

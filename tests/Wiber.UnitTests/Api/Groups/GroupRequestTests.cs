@@ -1,8 +1,6 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using Wiber.Node.Broker;
-using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Api.Groups;
@@ -27,8 +25,6 @@ public sealed class GroupRequestTests(SingleNode node) : IClassFixture<SingleNod
             return string.Join(' ', list.RootElement.GetProperty("groups").EnumerateArray().Select(each => each.GetProperty("group")));
         }
 
-        await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Broker.Supports(ClusterFeature.GroupModes)), "the cluster version");
         await AskAsync(HttpMethod.Post, $"{Base}/ranked-b/pause", new { });
 
         Assert.Equal("ranked-a ranked-b", await ListAsync("contains=RANKED"));

@@ -1,6 +1,5 @@
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 
@@ -27,8 +26,6 @@ public sealed class TimeoutLimitTests : IAsyncLifetime
     [Fact]
     public async Task Timeouts_within_the_limits_are_accepted_and_others_are_rejected()
     {
-        await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(_node.Broker.Supports(ClusterFeature.LongTransactions)), "the cluster version");
         using KafkaWire wire = await KafkaWire.ConnectAsync(_node);
         async Task<KafkaError> InitAsync(int timeoutMs) => (KafkaError)(await wire.CallAsync<InitProducerIdResponse>(
             InitProducerIdRequest.ApiKey, 1, new InitProducerIdRequest { TransactionalId = "p", TransactionTimeoutMs = timeoutMs }.Write))

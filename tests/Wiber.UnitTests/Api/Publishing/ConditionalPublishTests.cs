@@ -4,8 +4,6 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 using Wiber.Client.Reading;
-using Wiber.Node.Broker;
-using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Api.Publishing;
@@ -22,8 +20,6 @@ public sealed class ConditionalPublishTests(SingleNode node) : IClassFixture<Sin
 
     public async Task InitializeAsync()
     {
-        await TestCluster.WaitUntilAsync(
-            () => Task.FromResult(node.Broker.Supports(ClusterFeature.ConditionalPublish)), "the cluster version to be raised");
         await _client.CreateTopicAsync(new NewTopic { Topic = _topic, CleanupPolicy = CleanupPolicies.Compact });
     }
 

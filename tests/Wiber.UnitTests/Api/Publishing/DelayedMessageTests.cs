@@ -2,9 +2,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Background;
-using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Delays;
-using Wiber.Node.Background.Legacy;
 using Wiber.Node.Raft;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
@@ -239,27 +237,6 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
         }
 
         Assert.Equal("later", Assert.Single(await ReadAsync("emptied", 1)).GetText());
-    }
-
-    /// <summary>The message in front waits longest: those behind it leave holes, and it would hold the log.</summary>
-    [Fact]
-    public async Task Age_alone_does_not_move_a_waiting_message_and_a_moved_one_keeps_its_id()
-    {
-        PublishAnswer named = await _client.PublishAsync("patient", OutgoingMessage.Text("a") with { Id = "a", Delay = Later });
-        PublishAnswer unnamed = await _client.PublishAsync("patient", OutgoingMessage.Text("b") with { Delay = Later });
-        var messages = new DelayRenewal(node.Broker);
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Broker.HasArchive), "the cluster version to be raised");
-
-        Assert.False(messages.IsRenewalDue(new(node.Get<ClockSynchronizer>().Timestamp.Us + (2 * TimeSpan.MicrosecondsPerDay))));
-        using (await node.Get<DelayedDelivery>().HoldAsync(CancellationToken.None))
-        {
-            Assert.True(await node.RenewDelayedAsync());
-        }
-
-        Assert.False(IsThere(named) || IsThere(unnamed));
-        FetchAnswer waiting = await _client.FetchAsync(PlannedDelivery.WaitingTopic, FetchStart.Earliest);
-        PlannedDelivery[] planned = [.. waiting.Messages.Select(each => PlannedDelivery.Find(each)!).Where(each => each.Topic == "patient")];
-        Assert.Equal([("a", named.DeliverAt), (unnamed.Id, unnamed.DeliverAt)], planned.Select(each => (each.Id, (DateTimeOffset?)each.Time)));
     }
 
     private bool IsThere(PublishAnswer answer) =>

@@ -2,7 +2,6 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Jobs;
@@ -133,7 +132,6 @@ public sealed class QueueQuotaTests(TeamsNode node) : IClassFixture<TeamsNode>
 
     private async Task<string> AddWriterAsync(Team team, string suffix, params (string Resource, long? Max)[] quotas)
     {
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Broker.Supports(ClusterFeature.Handovers)), "the upgrade");
         string token = await node.AddTokenAsync(
             team.Name + suffix, ApiRole.Write, TokenRights.Of(ApiRole.Write, [$"{team.Name}*"], [$"{team.Name}*"]));
         if (quotas.Length > 0)

@@ -1,21 +1,17 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Api.Limits;
-using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Quotas;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Clock;
-using Wiber.Simulation.Quotas;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Broker;
@@ -138,11 +134,6 @@ public sealed partial class QuotaTests
             return (KafkaError)(await wire.CallAsync<JoinGroupResponse>(JoinGroupRequest.ApiKey, 5, join.Write)).ErrorCode;
         }
     }
-
-    [Fact]
-    public void A_member_quota_waits_for_the_upgrade() => Assert.Throws<ProblemException>(
-        () => new AdmittingLeader(() => 0, ClusterVersion.Schedules).Admission
-            .RequireCommand(Caller.Cluster, new SetQuotas("shop", [(OwnedResource.GroupMembers, null)])));
 
     [Theory]
     [InlineData(0, 2)]

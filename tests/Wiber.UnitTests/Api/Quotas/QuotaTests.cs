@@ -258,7 +258,6 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
     [InlineData("POST", "read/release", """{"resources":["stored_bytes"]}""", 400)]
     public async Task An_invalid_request_changes_nothing(string method, string path, string body, int status)
     {
-        await WaitAsync(() => node.Broker.Supports(Node.Broker.ClusterFeature.Owners));
         using var request = new HttpRequestMessage(new HttpMethod(method), $"/v1/quotas/{path}") { Content = new StringContent(body) };
         using HttpResponseMessage response = await node.Http.SendAsync(request);
 

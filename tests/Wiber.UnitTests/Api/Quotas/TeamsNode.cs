@@ -5,9 +5,7 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Mirroring;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
-using Wiber.Testing;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.Security;
 
@@ -28,7 +26,6 @@ public sealed class TeamsNode : GuardedNode
 
     internal async Task<Team> AddTeamAsync(params (string Resource, long? Max)[] quotas)
     {
-        await TestCluster.WaitUntilAsync(() => Task.FromResult(Broker.Supports(ClusterFeature.MemberQuotas)), "the upgrade");
         string name = $"team{++_teams}x";
         WiberClient admin = ClientOf(TokenOf(ApiRole.Admin));
         TokenChange created = await admin.CreateTokenAsync(

@@ -3,8 +3,6 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
-using Wiber.Node.Broker;
-using Wiber.Testing;
 using Wiber.UnitTests.Api.Kafka;
 
 namespace Wiber.UnitTests.Api.Security;
@@ -18,8 +16,7 @@ public sealed class QueueRightsTests(GuardedNode node) : IClassFixture<GuardedNo
 
     private WiberClient Admin => Connect(node.TokenOf(ApiRole.Admin));
 
-    public Task InitializeAsync() =>
-        TestCluster.WaitUntilAsync(() => Task.FromResult(node.Broker.Supports(ClusterFeature.DeclaredQueues)), "the upgrade");
+    public Task InitializeAsync() => Task.CompletedTask;
 
     public Task DisposeAsync()
     {

@@ -32,11 +32,10 @@ internal sealed class DeliveryBench
     private readonly List<(string Name, DateTimeOffset Time)> _runs = [];
     private DelayedDeliveryJob _job = null!;
 
-    public DeliveryBench(IBrokerStore? store = null, int version = ClusterVersion.Newest)
+    public DeliveryBench(IBrokerStore? store = null)
     {
         _store = store ?? new MemoryBrokerStore();
-        Log.InitialVersion = version;
-        Log.AppendCommand(new RaiseVersion(version, LogIndex.Zero));
+        Log.AppendCommand(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero));
         Log.AppendTopic(Topic);
         ReplaceLeader();
     }

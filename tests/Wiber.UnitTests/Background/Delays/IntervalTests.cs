@@ -1,8 +1,6 @@
 using System.Globalization;
 using Wiber.Node.Api.Schedules;
 using Wiber.Node.Background.Delays;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 
 namespace Wiber.UnitTests.Background.Delays;
@@ -76,11 +74,6 @@ public sealed class IntervalTests
     [InlineData("@every 2w from 2027-01-04 09:00", null)]
     public void An_uneven_step_names_the_interval(string cron, string? interval) =>
         Assert.Equal(interval, CronDialects.FindWarning(cron)?.Split('"')[^2]);
-
-    [Fact]
-    public void A_cluster_with_an_older_node_rejects_an_interval() => Assert.Equal(
-        ClusterFeature.Intervals,
-        new PutSchedule("s", default, ScheduleState.Active, 1, Define("@every 1h from 2027-01-01")).FindMissingFeature(ClusterVersion.JobRows));
 
     private static ScheduleDefinition Define(string cron) => new(cron, Berlin, default, "topic", [], "");
 

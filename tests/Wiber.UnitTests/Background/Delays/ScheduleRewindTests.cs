@@ -1,5 +1,4 @@
 using Wiber.Client.Api;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 
@@ -9,12 +8,11 @@ namespace Wiber.UnitTests.Background.Delays;
 public sealed class ScheduleRewindTests
 {
     [Theory]
-    [InlineData(MissedRuns.Once, ClusterVersion.Newest, "1 4 5 2 3 6")]
-    [InlineData(MissedRuns.All, ClusterVersion.Newest, "1 2 3 4 5 6")]
-    [InlineData(MissedRuns.Once, ClusterVersion.Schedules, "1 4 5 6")]
-    public void Skipped_occurrences_run_at_their_time_and_published_ones_do_not_repeat(MissedRuns missed, int version, string hours)
+    [InlineData(MissedRuns.Once, "1 4 5 2 3 6")]
+    [InlineData(MissedRuns.All, "1 2 3 4 5 6")]
+    public void Skipped_occurrences_run_at_their_time_and_published_ones_do_not_repeat(MissedRuns missed, string hours)
     {
-        var bench = new DeliveryBench(version: version);
+        var bench = new DeliveryBench();
         bench.Put("a", "@hourly", missed: missed);
         RunAt(bench, 1, 4, 5);
         bench.Put("a", "@hourly", missed: missed);

@@ -410,7 +410,7 @@ public sealed class ArchiveRepairTests
         LogIndex lost = follower.Log.RemovePrefix(history.LastIndex).Index;
         Assert.Throws<ArchiveCorruptException>(() => follower.Broker.Read("t", 0, 0, 1, 1));
         leader.Follow(history);
-        history.AppendCommand(wereTrimmed ? leader.Broker.PlanTrim(lost)! : new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero));
+        history.AppendCommand(wereTrimmed ? leader.Broker.PlanTrim(history, lost)! : new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero));
         leader.Follow(history);
         leader.Settle();
         leader.Log.RemovePrefix(lost);

@@ -434,7 +434,7 @@ public sealed class ArchiveSpaceTests
     {
         Create("t", version: ClusterVersion.Kafka);
         Publish("t", 5);
-        TrimLog late = _node.Broker.PlanTrim(_log.LastIndex)!;
+        TrimLog late = _node.Broker.PlanTrim(_log, _log.LastIndex)!;
         Apply(new RaiseVersion(ClusterVersion.Archive, LogIndex.Zero));
 
         Apply(late);

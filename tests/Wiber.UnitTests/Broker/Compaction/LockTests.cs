@@ -1,5 +1,4 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Clock;
@@ -81,14 +80,11 @@ public sealed class LockTests : IDisposable
     }
 
     [Fact]
-    public void An_entry_of_an_older_cluster_keeps_its_format_and_outcome()
+    public void An_entry_of_an_older_cluster_keeps_its_outcome()
     {
-        using var old = new SqliteBench(ClusterVersion.Schedules);
-        byte[] entry = old.Broker.AddCondition(Encode(0), -1);
         Write(1, Value);
 
-        Assert.Equal(BatchCondition.Add(Encode(0), -1), entry);
-        Assert.True(Commit(entry));
+        Assert.True(Commit(BatchCondition.Add(Encode(0), -1)));
     }
 
     private static byte[] Encode(int partition) => new TestLog().AppendBatch(Topic, partition, 0, 0, Value).Body.ToArray();

@@ -186,7 +186,7 @@ public sealed class BlockFilterTests : IDisposable
         int before = _log.Count;
         MessageBroker planner = TestBroker.Open(new MemoryBrokerStore(), _log);
         planner.ApplyAll(_log);
-        _log.AppendCommand(planner.PlanRemoval(new((ulong)before / 2))!);
+        _log.AppendCommand(planner.PlanRemoval(_log, new((ulong)before / 2))!);
         using SqliteBrokerStore sqlite = Open("n1");
         foreach (IBrokerStore store in (IBrokerStore[])[new MemoryBrokerStore(), sqlite])
         {

@@ -102,7 +102,7 @@ internal sealed class GroupWorkload(TestLog log, int seed)
         {
             case 0:
                 return new LeaveGroup(group, member, LogIndex.Zero, LeaveReason.Expired);
-            case 6 when ClusterFeature.DeclaredQueues.IsIn(log.InitialVersion) && outlook is not null:
+            case 6 when log.InitialVersion >= ClusterVersion.JobRecords && outlook is not null:
                 return new DeclareQueue(group, StoredPolicy.CreateDefault("a") with { Attempts = _random.Next(8) });
             case 3 when hasJobControl && outlook is not null:
                 return new LimitQueue(group, _random.Next(8));

@@ -1,7 +1,4 @@
 using Wiber.Client.Api.Groups;
-using Wiber.Node.Broker;
-using Wiber.Node.Broker.Commands;
-using Wiber.Node.Broker.Model;
 using Wiber.UnitTests.Broker.Jobs.Model;
 
 namespace Wiber.UnitTests.Broker.Jobs;
@@ -138,16 +135,6 @@ public sealed class RateLimitTests : IDisposable
         Start(new JobRate(limit, 1_000), count: 1);
 
         Assert.Equal(isLimited, _bench.Foresee().IsLimited);
-    }
-
-    [Fact]
-    public void A_cluster_with_an_older_node_rejects_each_limit()
-    {
-        var plain = StoredPolicy.CreateDefault("q");
-        Assert.Equal(
-            [false, true, true],
-            new[] { plain, plain with { Rate = new(1, 1_000) }, plain with { StartWithinMs = 1_000 } }
-                .Select(policy => new DeclareQueue("q", policy).FindMissingFeature(ClusterVersion.JobRows) is not null));
     }
 
     private string[] Start(JobRate rate, int count)

@@ -73,7 +73,7 @@ public sealed class TopicReadTests
         _model.Remove(deleted.ToHashSet().Contains);
         AssertAllReads();
         LogIndex last = _model.Messages[3_000].Place.Index;
-        _broker.Apply(_log.AppendCommand(_broker.PlanRemoval(last)!));
+        _broker.Apply(_log.AppendCommand(_broker.PlanRemoval(_log, last)!));
         _log.RemovePrefix(_broker.Trim.LastRemoved);
         _broker.Checkpoint(_store);
         _model.Remove(message => message.Place.Index <= last);

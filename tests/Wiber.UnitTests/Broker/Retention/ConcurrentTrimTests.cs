@@ -38,7 +38,7 @@ public sealed class ConcurrentTrimTests
         {
             broker.Apply(Append(entry));
             var last = new LogIndex(broker.AppliedIndex.Value - (ulong)random.Next(Math.Min(entry, 400) + 1));
-            if (entry % 50 == 0 && broker.PlanTrim(last) is { } trim)
+            if (entry % 50 == 0 && broker.PlanTrim(_log, last) is { } trim)
             {
                 broker.Apply(_log.AppendCommand(trim));
                 _log.RemovePrefix(trim.LastRemoved);
@@ -62,7 +62,7 @@ public sealed class ConcurrentTrimTests
             ahead.Apply(Append(entry));
             if (entry % 5000 == 4999)
             {
-                ahead.Apply(_log.AppendCommand(ahead.PlanTrim(new LogIndex((ulong)entry - 1000))!));
+                ahead.Apply(_log.AppendCommand(ahead.PlanTrim(_log, new LogIndex((ulong)entry - 1000))!));
                 ahead.Checkpoint(store);
                 snapshots.Enqueue(store.TakeSnapshot());
             }
@@ -101,7 +101,7 @@ public sealed class ConcurrentTrimTests
         MessageBroker follower = TestBroker.Open(new MemoryBrokerStore(), _log);
         follower.ApplyAll(_log);
         ahead.ApplyAll(_log);
-        ahead.Apply(_log.AppendCommand(ahead.PlanTrim(new LogIndex(2))!));
+        ahead.Apply(_log.AppendCommand(ahead.PlanTrim(_log, new LogIndex(2))!));
         ahead.Checkpoint(store);
         _log.BeforeRead = () =>
         {

@@ -86,7 +86,7 @@ public sealed class TopicRetentionTests
         _log.InitialVersion = ClusterVersion.Kafka;
         _broker = TestBroker.Open(_store, _log);
         Fill(TopicConfig.Default);
-        _broker.Apply(_log.AppendCommand(_broker.PlanTrim(new LogIndex(100))!));
+        _broker.Apply(_log.AppendCommand(_broker.PlanTrim(_log, new LogIndex(100))!));
         OffsetIndexRow cut = Stored().OffsetIndex.MinBy(row => row.Item.Index);
 
         long before = Enumerable.Range(1, (int)cut.Item.Index.Value - 2).Sum(position => (long)_log[position].Record.Length);
@@ -197,7 +197,7 @@ public sealed class TopicRetentionTests
         LogIndex dead = _broker.FindDead();
         LogIndex message = _broker.Read("t", 0, 0, 1, 1).Messages[0].Entry.Index;
         Assert.InRange(message.Value - dead.Value, 1ul, (ulong)BrokerLimits.EntriesPerIndexItem);
-        Assert.Equal(0, _broker.Apply(_log.AppendCommand(_broker.PlanTrim(dead)!)).RemovedCount);
+        Assert.Equal(0, _broker.Apply(_log.AppendCommand(_broker.PlanTrim(_log, dead)!)).RemovedCount);
         _log.RemovePrefix(dead);
         Assert.Equal("700", _broker.Read("t", 0, 0, 1, 1000).Payloads()[0]);
         Assert.Equal(700, Partition.FirstOffset);

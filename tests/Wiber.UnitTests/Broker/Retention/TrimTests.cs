@@ -94,7 +94,7 @@ public sealed class TrimTests
             if (random.Next(25) == 0)
             {
                 ulong behind = (ulong)random.Next(0, Math.Min(entry + 1, 200));
-                if (_broker.PlanTrim(new LogIndex(_broker.AppliedIndex.Value - behind)) is { } trim)
+                if (_broker.PlanTrim(_log, new LogIndex(_broker.AppliedIndex.Value - behind)) is { } trim)
                 {
                     planned.Enqueue(trim);
                 }
@@ -116,7 +116,7 @@ public sealed class TrimTests
     }
 
     [Fact]
-    public void A_trim_reads_little_of_the_log_and_applying_it_nothing()
+    public void Applying_a_trim_reads_nothing_of_the_log()
     {
         _broker.CreateTopics(_log, [.. Enumerable.Range(0, 300).Select(number => $"t{number}")]);
         for (int entry = 0; entry < 5000; entry++)
@@ -124,12 +124,10 @@ public sealed class TrimTests
             Publish($"t{entry % 300}", new TestMessage(new string('x', 500)));
         }
 
-        long before = _log.EntriesRead;
-        TrimLog trim = _broker.PlanTrim(new LogIndex(2000))!;
-        Assert.InRange(_log.EntriesRead - before, 400, 600);
+        TrimLog trim = _broker.PlanTrim(_log, new LogIndex(2000))!;
         Assert.InRange(trim.Cuts.Count, 1, 300);
 
-        before = _log.EntriesRead;
+        long before = _log.EntriesRead;
         _broker.Apply(_log.AppendCommand(trim));
         Assert.Equal(before, _log.EntriesRead);
     }
@@ -142,30 +140,14 @@ public sealed class TrimTests
             Publish("t", new TestMessage($"{entry}"));
         }
 
-        TrimLog older = _broker.PlanTrim(new LogIndex(3))!;
+        TrimLog older = _broker.PlanTrim(_log, new LogIndex(3))!;
         Trim(new LogIndex(5));
         string before = _broker.DescribeContents();
 
-        Assert.Null(_broker.PlanTrim(new LogIndex(5)));
-        Assert.Null(_broker.PlanTrim(_broker.AppliedIndex.Next));
         Assert.Equal(ApplyStatus.Advanced, _broker.Apply(_log.AppendCommand(older)).Status);
         Assert.Equal(ApplyStatus.Advanced, _broker.Apply(_log.AppendCommand(new TrimLog(_log.LastIndex.Next, []))).Status);
         Assert.Equal(new LogIndex(5), _broker.Trim.LastRemoved);
         Assert.Equal(before, _broker.DescribeContents());
-    }
-
-    [Fact]
-    public void What_the_log_no_longer_holds_cannot_be_planned()
-    {
-        for (int entry = 0; entry < 10; entry++)
-        {
-            Publish("t", new TestMessage($"{entry}"));
-        }
-
-        _log.RemovePrefix(new LogIndex(6));
-
-        Assert.Null(_broker.PlanTrim(new LogIndex(4)));
-        Assert.NotNull(_broker.PlanTrim(new LogIndex(6)));
     }
 
     [Fact]
@@ -189,7 +171,7 @@ public sealed class TrimTests
             broker.CreateTopics(log, "t");
             broker.Apply(log.AppendMessages("t", new TestMessage("a")));
             broker.Apply(log.AppendMessages("t", new TestMessage("b")));
-            broker.Apply(log.AppendCommand(broker.PlanTrim(new LogIndex(last))!));
+            broker.Apply(log.AppendCommand(broker.PlanTrim(log, new LogIndex(last))!));
             return broker.Applied.Hash;
         }
 
@@ -202,7 +184,7 @@ public sealed class TrimTests
     {
         Publish("t", new TestMessage("a"));
         Publish("t", new TestMessage("b"));
-        TrimLog trim = _broker.PlanTrim(_broker.AppliedIndex.Previous)!;
+        TrimLog trim = _broker.PlanTrim(_log, _broker.AppliedIndex.Previous)!;
         _broker.Checkpoint(_store);
         MessageBroker other = TestBroker.Open(new LateStore(_store), _log);
         Assert.Equal(_broker.Applied, other.Applied);
@@ -359,7 +341,7 @@ public sealed class TrimTests
 
     private ApplyOutcome Trim(LogIndex lastRemoved)
     {
-        ApplyOutcome outcome = _broker.Apply(_log.AppendCommand(_broker.PlanTrim(lastRemoved)!));
+        ApplyOutcome outcome = _broker.Apply(_log.AppendCommand(_broker.PlanTrim(_log, lastRemoved)!));
         _log.RemovePrefix(lastRemoved);
         return outcome;
     }

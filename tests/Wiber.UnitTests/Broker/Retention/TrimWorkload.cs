@@ -15,7 +15,7 @@ internal static class TrimWorkload
             RandomWorkload.Append(log, random.Next(), random.Next(1, 40));
             leader.ApplyAll(log);
             ulong last = (ulong)random.NextInt64((long)leader.AppliedIndex.Value + 1);
-            if (leader.PlanRemoval(new(last)) is { } trim)
+            if (leader.PlanRemoval(log, new(last)) is { } trim)
             {
                 RandomWorkload.Append(log, random.Next(), random.Next(4));
                 log.AppendCommand(trim);

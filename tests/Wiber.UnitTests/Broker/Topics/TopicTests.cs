@@ -224,7 +224,7 @@ public sealed class TopicTests
         Publish("t", 0, new("a"), new("b"));
         Publish("t", 2, new TestMessage("c"));
 
-        TrimLog trim = _broker.PlanTrim(last)!;
+        TrimLog trim = _broker.PlanTrim(_log, last)!;
         Assert.Empty(trim.Cuts);
         Assert.Equal(0, Apply(trim).RemovedCount);
         _log.RemovePrefix(last);
@@ -234,7 +234,7 @@ public sealed class TopicTests
         // Behind the entry that makes it, its own count.
         LogIndex first = _broker.Read("t", 0, 0, 1, 1).Messages[0].Entry.Index;
         Publish("t", 0, new TestMessage("d"));
-        Assert.Equal(2, Apply(_broker.PlanTrim(first)!).RemovedCount);
+        Assert.Equal(2, Apply(_broker.PlanTrim(_log, first)!).RemovedCount);
         Assert.Equal(["d"], _broker.Read("t", 0, 0, 10, 1000).Payloads());
     }
 

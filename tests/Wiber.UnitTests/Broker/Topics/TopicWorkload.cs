@@ -42,7 +42,7 @@ internal sealed class TopicWorkload(TestLog log, int seed)
                 return log.AppendCommand(Late(RandomBeginning(topic)));
             case 13 when leader.PlanRetention(ageMs => new Timestamp(log.TimestampUs - (ageMs * 1000))) is { } retention:
                 return log.AppendCommand(Late(retention));
-            case 14 when leader.PlanTrim(RandomIndex(leader)) is { } trim:
+            case 14 when leader.PlanTrim(log, RandomIndex(leader)) is { } trim:
                 return log.AppendCommand(Late(trim));
             case < 32:
                 return AppendMessages(name, topic);

@@ -1,5 +1,4 @@
 using Wiber.Client.Messages;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -46,14 +45,13 @@ internal sealed class EntryBudget
             $"entry {entry.Index} ({command?.GetType().Name}) reads {reads} and writes {writes} rows, with a budget of {jobs} jobs");
     }
 
-    /// <summary>A worker that leaves returns its jobs, and the upgrade to rows moves all that were in memory.</summary>
+    /// <summary>A worker that leaves returns its jobs, and so do the workers of a backup.</summary>
     private long CountNamed(BrokerCommand command) => command switch
     {
         ExchangeJobs exchange => exchange.Results.Sum(result => result.Count) + exchange.Failures.Count + exchange.Max
             + (exchange.Scan?.Ranges.Sum(range => range.To - range.From) ?? 0),
         SteerJobs steer => steer.JobCount,
-        JoinGroup or LeaveGroup => _bounds.WorkingSet,
-        RaiseVersion => _broker.Supports(ClusterFeature.JobRows) ? _bounds.WorkingSet : QueueLimits.RecordsPerOutcome,
+        JoinGroup or LeaveGroup or RaiseVersion => _bounds.WorkingSet,
         _ => 0,
     };
 }

@@ -45,9 +45,8 @@ public sealed class JobModelTests
     {
         using var world = new ModelWorld(seed: 1, usesSqlite: false);
         (ModelUser user, ModelWorker worker) = (new(world), world.Workers[0]);
-        world.Node.Apply(new RaiseVersion(ClusterVersion.JobRecords, LogIndex.Zero));
+        world.Node.Apply(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero));
         new ModelOperator(world).CreateQueue(isDeclared: true);
-        new ModelOperator(world).Upgrade();
         ModelJob job = Start("dies twice");
         worker.Lease(max: 1);
         Die();

@@ -27,7 +27,7 @@ internal sealed class ModelFamilies(ModelWorld world)
         ModelJob? job = (world.Chance(50) ? world.Pick(candidates.Where(each => each.Worker is not null)) : null)
             ?? (world.Chance(70) ? world.Pick(candidates.Where(each => Find(each) is not null)) : null)
             ?? world.Pick(candidates);
-        if (job is null || Model is not { HasRows: true, Policy.IsDeclared: true })
+        if (job is null || !Model.Policy.IsDeclared)
         {
             return;
         }
@@ -85,7 +85,7 @@ internal sealed class ModelFamilies(ModelWorld world)
     /// <summary>A run stays exactly as long as it is unfinished, has a dead job, or has the message of its first job.</summary>
     public void RemoveOldRuns()
     {
-        if (!Model.HasRows || _ageUs > long.MaxValue / 32)
+        if (_ageUs > long.MaxValue / 32)
         {
             return;
         }

@@ -67,10 +67,10 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
     /// </summary>
     public (string By, long? AtUs)? Change { get; set; }
 
-    /// <summary>When it ended, or null if it has not or did so before cluster version 8.</summary>
+    /// <summary>When it ended, or null if it has not.</summary>
     public long? EndedUs { get; set; }
 
-    /// <summary>When it was cancelled while it was dead. Such a job keeps that time across the upgrade to cluster version 8.</summary>
+    /// <summary>When it was cancelled while it was dead.</summary>
     public long? DiscardedUs { get; set; }
 
     /// <summary>Whether a reset cancelled it, which another reset can undo.</summary>

@@ -5,7 +5,6 @@ using Wiber.Client.Configuration;
 using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background.ClockSync;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
@@ -60,11 +59,7 @@ internal sealed class ModelNode : IClockSource, IDisposable
 
     public long MonotonicUs => WallUs;
 
-    public ApplyOutcome Apply(BrokerCommand command)
-    {
-        Assert.Null(command.FindMissingFeature(Broker.ClusterVersion));
-        return Apply(Log.AppendCommand(command));
-    }
+    public ApplyOutcome Apply(BrokerCommand command) => Apply(Log.AppendCommand(command));
 
     public ApplyOutcome Publish(string topic, int partition, params TestMessage[] messages) =>
         Apply(Log.AppendBatch(topic, partition, producerId: 0, sequence: 0, messages));
@@ -83,7 +78,7 @@ internal sealed class ModelNode : IClockSource, IDisposable
             config.MessageBytesMax)
         {
             Calendar = () => new CalendarTime(WallUs),
-            DelaysInPlace = Broker.Supports(ClusterFeature.JobRows),
+            DelaysInPlace = true,
             Parent = parent is null ? null : new JobParent(Broker, parent),
         };
         var request = jobs.Select(job => new

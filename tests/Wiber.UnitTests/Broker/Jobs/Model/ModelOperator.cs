@@ -1,8 +1,6 @@
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;
 
@@ -28,17 +26,6 @@ internal sealed class ModelOperator(ModelWorld world)
         world.Workers[0].Join();
     }
 
-    public void Upgrade()
-    {
-        world.Note("upgrade");
-        world.Node.Apply(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero));
-        Model.Upgrade();
-        if (Model.Policy.IsDeclared)
-        {
-            ChangePolicy();
-        }
-    }
-
     public void ChangePolicy()
     {
         ModelPolicy policy = Model.Policy = Model.Policy with
@@ -48,7 +35,7 @@ internal sealed class ModelOperator(ModelWorld world)
             BackoffMs = world.Pick([0, 1_000, 10_000]),
             RetentionMs = world.Pick([10_000, 60_000, 600_000]),
         };
-        if (policy.IsDeclared && Model.HasRows)
+        if (policy.IsDeclared)
         {
             policy = Model.Policy = policy with { StartsEveryMs = world.Pick([0, 0, 400]), StartWithinMs = world.Pick([0, 2_000, 5_000]) };
         }
@@ -117,7 +104,7 @@ internal sealed class ModelOperator(ModelWorld world)
     /// <summary>Deletes the topic of an undeclared queue while a worker waits for it. A declared queue would end.</summary>
     public void RecreateTopic()
     {
-        if (Model is { HasRows: true, Policy.IsDeclared: false })
+        if (!Model.Policy.IsDeclared)
         {
             world.Note("delete the topic");
             TopicConfig config = Topic.Config;
@@ -140,11 +127,6 @@ internal sealed class ModelOperator(ModelWorld world)
     /// <summary>Resets one partition to an offset, or all of them to the latest.</summary>
     public void Reset()
     {
-        if (!Model.HasRows)
-        {
-            return;
-        }
-
         Array.ForEach(world.Workers, worker => worker.Leave(LeaveReason.Left));
         bool isLatest = world.Chance(20);
         PartitionOffset[] offsets =

@@ -97,7 +97,7 @@ internal sealed partial class ModelQueue
     {
         // Jobs with a row give up their messages in the order in which they ended, so one that is unread delays the later ones.
         long heldFromUs = Jobs.Values.Where(job => !isRead(job.Position)).Min(job => job.Copy?.StartedUs ?? job.EndedUs) ?? long.MaxValue;
-        foreach (ModelJob job in HasRows && Policy.IsDeclared ? Current.Where(job => !job.IsOpen && isRead(job.Position)) : [])
+        foreach (ModelJob job in Policy.IsDeclared ? Current.Where(job => !job.IsOpen && isRead(job.Position)) : [])
         {
             Assert.False(
                 (job.Removal is null || (job.Letter is not null && !WasUndeclared))
@@ -122,7 +122,7 @@ internal sealed partial class ModelQueue
 
     private bool KeepsMessage(ModelJob job) => Policy.IsDeclared && job.Copy is null && job.State switch
     {
-        JobStatus.Dead => HasRows,
+        JobStatus.Dead => true,
         JobStatus.Cancelled => job is { IsSkipped: false, EndedUs: { } endedUs } && !HasExpired(endedUs),
         _ => job.IsUnfinished,
     };

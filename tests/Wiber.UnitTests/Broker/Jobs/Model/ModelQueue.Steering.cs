@@ -20,7 +20,7 @@ internal sealed partial class ModelQueue
         }
     }
 
-    /// <summary>A dead job stays dead in an undeclared queue, without its message, or if it died before cluster version 8.</summary>
+    /// <summary>A dead job stays dead in an undeclared queue, or without its message.</summary>
     public void Retry(ModelJob job, string by)
     {
         if (job.IsHeld)
@@ -69,7 +69,7 @@ internal sealed partial class ModelQueue
         return copy;
     }
 
-    public void Sign(ModelJob job, string by) => job.Change = HasRows ? (by, NowUs) : null;
+    public void Sign(ModelJob job, string by) => job.Change = (by, NowUs);
 
     /// <summary>A reset starts the totals again, except that of the cancelled jobs, which stay cancelled.</summary>
     public void ResetTotals() => Totals = (0, Totals.Cancelled, 0);

@@ -19,9 +19,6 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
 
     public ModelPolicy Policy { get; set; } = new();
 
-    /// <summary>Whether the cluster has version 8.</summary>
-    public bool HasRows { get; private set; }
-
     /// <summary>Whether the queue is undeclared, or has been.</summary>
     public bool WasUndeclared { get; set; }
 
@@ -46,16 +43,6 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
     public bool IsUncounted(ModelJob job) => job.WasDeletedUnread && !isRead(job.Position);
 
     public ModelJob[] FindHeld(string worker) => [.. Current.Where(job => job.Worker == worker)];
-
-    /// <summary>An upgrade changes the state of no job.</summary>
-    public void Upgrade()
-    {
-        HasRows = true;
-        foreach (ModelJob job in Current)
-        {
-            job.KeepsRecord = KeepsRecord(job.State);
-        }
-    }
 
     public void Start(JobId position, TestMessage message, long? dueUs, bool isDuplicate, bool isNoticed = true)
     {
@@ -157,7 +144,7 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
     {
         (job.Attempts, job.MustRun, job.IsLetterRejected, job.IsStarted) = (job.Attempts + 1, false, false, false);
         job.AwaitsLetter = (isPermanent || job.Attempts >= Policy.Attempts) && job.State != JobStatus.Cancelling;
-        job.HasFailedForGood = job.AwaitsLetter && HasRows;
+        job.HasFailedForGood = job.AwaitsLetter;
         if (!job.AwaitsLetter)
         {
             long backoffMs = Math.Min(Policy.BackoffMs << (job.Attempts - 1), ModelPolicy.BackoffMsMax);
@@ -206,7 +193,7 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
         job.State == JobStatus.Waiting || (job is { State: JobStatus.Retrying or JobStatus.Postponed, IsDelayed: false } && dueUs <= NowUs);
 
     private bool KeepsRecord(JobStatus state) =>
-        HasRows && Policy.IsDeclared && state is JobStatus.Retrying or JobStatus.Postponed or JobStatus.Dead;
+        Policy.IsDeclared && state is JobStatus.Retrying or JobStatus.Postponed or JobStatus.Dead;
 
     private ModelJob? FindBlocker(ModelJob job, Func<ModelJob, bool>? counts = null) => job.Message.Key is { } key
         ? Current.FirstOrDefault(other => IsInLine(other) && other.Message.Key == key && counts?.Invoke(other) != false
@@ -256,7 +243,7 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
     private void End(ModelJob job, JobStatus state)
     {
         Set(job, state);
-        job.EndedUs = HasRows ? NowUs : null;
+        job.EndedUs = NowUs;
         Count(state, 1);
     }
 

@@ -98,20 +98,14 @@ internal sealed class ModelRetention(ModelWorld world)
 
     private void MaintainRows()
     {
-        if (Model.HasRows)
-        {
-            Maintain(new MaintainQueue(ModelWorld.Queue)
-            {
-                ExpiredUs = FindExpired(Model.Policy.IsDeclared ? Model.Policy.RetentionMs : 0).Us
-            });
-            Follow();
-            Model.Maintain();
-        }
+        Maintain(new MaintainQueue(ModelWorld.Queue) { ExpiredUs = FindExpired(Model.Policy.IsDeclared ? Model.Policy.RetentionMs : 0).Us });
+        Follow();
+        Model.Maintain();
     }
 
     private void Maintain(MaintainQueue command, Action? follow = null)
     {
-        for (int entries = 0; Model.HasRows && world.Broker.Jobs.HasUpkeep(command); entries++)
+        for (int entries = 0; world.Broker.Jobs.HasUpkeep(command); entries++)
         {
             Assert.True(entries < EntriesMax, "the upkeep does not end");
             world.Apply(command, GroupStatus.Steered);

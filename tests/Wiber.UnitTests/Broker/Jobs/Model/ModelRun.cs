@@ -19,15 +19,14 @@ internal sealed class ModelRun(ModelWorld world)
 
     public void Run()
     {
-        int upgradeStep = world.Chance(30) ? world.Random.Next(Steps / 2) : 0;
-        world.Node.Apply(new RaiseVersion(ClusterVersion.JobRecords, LogIndex.Zero));
+        world.Node.Apply(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero));
         _operator.CreateQueue(isDeclared: world.Chance(60));
 
         // Each run favors other operations, so that some collect dead jobs, some a backlog, and some little at all.
         Action[] operations = [.. ListOperations().SelectMany(each => Enumerable.Repeat(each.Run, each.Weight * world.Random.Next(1, 4)))];
         for (int step = 0; step < Steps; step++)
         {
-            (step == upgradeStep ? _operator.Upgrade : world.Pick(operations)!)();
+            world.Pick(operations)!.Invoke();
             _retention.Follow();
             _families.Follow(early: world.Chance(50) ? Worker : null);
             _comparer.Compare();
@@ -44,7 +43,7 @@ internal sealed class ModelRun(ModelWorld world)
         (50, () => Worker.Lease(world.Random.Next(1, 4))),
         (20, () => Report((worker, job) => worker.Acknowledge(job))),
         (30, () => Report((worker, job) => worker.Fail(job, isPermanent: false))),
-        (8, () => Report(FailPermanently)),
+        (8, () => Report((worker, job) => worker.Fail(job, isPermanent: true))),
         (4, () => Report((worker, job) => worker.Release(job))),
         (10, () => Report((worker, job) => worker.Postpone(job, world.Pick([1, 5_000, 200_000])))),
         (2, () => Worker.Leave(LeaveReason.Left)),
@@ -73,17 +72,6 @@ internal sealed class ModelRun(ModelWorld world)
         (1, () => Run("install a snapshot", world.Node.Restore)),
         (1, _operator.Restore),
     ];
-
-    private void FailPermanently(ModelWorker worker, ModelJob job)
-    {
-        worker.Fail(job, isPermanent: true);
-
-        // Before cluster version 8, only the worker knows that the failure was permanent.
-        if (job.AwaitsLetter && !world.Model.HasRows)
-        {
-            worker.StoreLetter(job);
-        }
-    }
 
     private void Run(string name, Action action)
     {

@@ -16,7 +16,7 @@ internal sealed class ModelUser(ModelWorld world)
     private ModelQueue Model => world.Model;
 
     /// <summary>Differs between operations, so that a job cannot show an earlier user.</summary>
-    private string Name => Model.HasRows ? $"user {world.History.Count}" : "";
+    private string Name => $"user {world.History.Count}";
 
     /// <summary>Any partition can have any key, as it can after partitions were added.</summary>
     public void Start()
@@ -29,7 +29,7 @@ internal sealed class ModelUser(ModelWorld world)
 
         // An undeclared queue without workers does not notice a new partition, so only its scan delays the job.
         bool isNoticed = Model.Policy.IsDeclared || partition < world.Broker.Groups.FindOffsets(ModelWorld.Queue)!.Count;
-        int? delayMs = Model.HasRows && world.Chance(20) ? world.Pick([1, 4_000, 100_000]) : null;
+        int? delayMs = world.Chance(20) ? world.Pick([1, 4_000, 100_000]) : null;
         long? dueUs = world.Node.WallUs + (delayMs * 1_000L);
         MessageOutcome stored = world.Node.Start(partition, [message], delayMs)[0];
         JobId position = world.PositionOf(ModelWorld.Topic, stored);
@@ -65,9 +65,7 @@ internal sealed class ModelUser(ModelWorld world)
         }
 
         ModelJob copy = PublishCopy(job);
-
-        // Before cluster version 8, the queue would count the job twice until it scans the copy.
-        if (!Model.HasRows || world.Chance(50))
+        if (world.Chance(50))
         {
             Steer(new SteerJobs(ModelWorld.Queue) { SentBack = [new SentBackJob(job.Position, copy.Position.Offset)] });
             Model.Sign(copy, Name);
@@ -80,7 +78,7 @@ internal sealed class ModelUser(ModelWorld world)
     /// <summary>Publishes the copy of a letter whose job another user has retried meanwhile.</summary>
     public void SendBackAgain()
     {
-        if (Model.HasRows && world.Pick(Model.Jobs.Values.Where(each =>
+        if (world.Pick(Model.Jobs.Values.Where(each =>
             each is { HadLetter: true, MayBeForgotten: false, Current: { IsUnfinished: true, State: not JobStatus.Cancelling } }
             && (each.Copy is not null || each.Turn is not null))) is { } job)
         {
@@ -90,7 +88,7 @@ internal sealed class ModelUser(ModelWorld world)
 
     public void DeleteLetter()
     {
-        if (Model.HasRows && world.Pick(Model.Current.Where(each => each.Letter is not null)) is { Letter: { } letter } job)
+        if (world.Pick(Model.Current.Where(each => each.Letter is not null)) is { Letter: { } letter } job)
         {
             world.Note($"delete the letter of {job}");
             world.Delete(letter);

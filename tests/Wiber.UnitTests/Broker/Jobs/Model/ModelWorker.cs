@@ -73,10 +73,7 @@ internal sealed class ModelWorker(string name, ModelWorld world)
         }
         while (outcome.Jobs.Count == 0 && (outcome.IsScanApplied || hasHeld));
 
-        // Before cluster version 8, jobs that cannot run also take room in the working set.
-        bool isFull = Model.HasRows
-            ? Model.RunningCount >= world.Node.Bounds.WorkingSet
-            : world.Broker.Groups.DescribeGroup(ModelWorld.Queue)!.Jobs!.IsFull;
+        bool isFull = Model.RunningCount >= world.Node.Bounds.WorkingSet;
         ModelJob? missed = isIdle && !isFull && outcome.Jobs.Count == 0 ? Model.FindRunnable() : null;
         Assert.True(missed is null, $"{name} got no job, but {missed} can run");
         foreach ((LeasedJob leased, StoredMessage? message) in outcome.Jobs.Zip(world.Broker.ReadJobs(ModelWorld.Topic, outcome.Jobs)))
@@ -127,7 +124,7 @@ internal sealed class ModelWorker(string name, ModelWorld world)
         world.Note($"{name} fails {job}{(isPermanent ? " permanently" : "")}");
 
         // With the policy, the state machine must ignore the settings in the command.
-        bool usesPolicy = Model is { HasRows: true, Policy.IsDeclared: true } && !isPermanent;
+        bool usesPolicy = Model.Policy.IsDeclared && !isPermanent;
         var failure = new FailedAttempt(job.Position, usesPolicy || isPermanent ? 1 : Model.Policy.Attempts) { Error = "failed" };
         JobState? state = Send(Poll with
         {

@@ -1,35 +1,58 @@
 using Wiber.Client.Messages;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Indexes;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
+using Wiber.Simulation.StateStore;
 
-namespace Wiber.Node.Broker.Retention.Legacy;
+namespace Wiber.UnitTests.Broker.Retention.Legacy;
 
 /// <summary>
-/// Finds where every partition begins when the log is trimmed. A message lies no more than
-/// <see cref="BrokerLimits.LogBytesPerIndexItem"/> of log behind an item of its partition's index. So of the messages behind the
-/// trimmed entries, all but those in the next so many bytes have an item that is left: it takes one short read of the log,
-/// however many partitions there are. Call it while nothing is applied.
+/// Builds the <see cref="TrimLog"/> entries that the leaders of cluster versions 1 and 2 proposed, from a state of its own. A message
+/// lies no more than <see cref="BrokerLimits.LogBytesPerIndexItem"/> of log after an item of its partition's index, so only that many
+/// bytes after the trimmed entries can have messages that need a cut.
 /// </summary>
-internal sealed class TrimPlanner(TopicTable topics, ILogReader log)
+internal sealed class TrimPlanner
 {
-    /// <summary>The command for it, or nothing if the log does not hold what has to be looked at.</summary>
-    /// <param name="lastRemoved">The last entry to go.</param>
-    /// <param name="applied">The last entry that was applied; not before <paramref name="lastRemoved"/>.</param>
-    /// <param name="logBytes">Bytes of all entries up to it.</param>
-    public TrimLog? Plan(LogIndex lastRemoved, LogIndex applied, long logBytes)
+    private readonly TestLog _log;
+    private readonly AppliedState _state;
+    private readonly EntryApplier _applier;
+
+    public TrimPlanner(TestLog log)
     {
-        Invariant.Require(lastRemoved <= applied);
-        var found = new Dictionary<PartitionState, FirstMessage>();
-        if (!TryFindFirstMessages(lastRemoved, applied, found))
+        var store = new MemoryBrokerStore();
+        _log = log;
+        _state = new AppliedState(store.Load(), store, new ConsumerGroups());
+        _applier = new EntryApplier(_state);
+    }
+
+    /// <summary>Plans the removal of the entries up to <paramref name="lastRemoved"/>, as a leader at <paramref name="applied"/> did.</summary>
+    public TrimLog Plan(LogIndex lastRemoved, LogIndex applied)
+    {
+        Assert.True(_state.Applied.Index <= applied, "the planner cannot return to an earlier entry");
+        while (_state.Applied.Index < applied)
         {
-            return null;
+            _applier.Apply(_log[(int)_state.Applied.Index.Value]);
+        }
+
+        var found = new Dictionary<PartitionState, FirstMessage>();
+        long bytes = 0;
+        for (int position = (int)lastRemoved.Value; position < (int)applied.Value && bytes < BrokerLimits.LogBytesPerIndexItem; position++)
+        {
+            if (_log[position].Kind == EntryKind.Messages)
+            {
+                Look(_log[position], lastRemoved, found);
+            }
+
+            bytes += _log[position].Record.Length;
         }
 
         var cuts = new List<PartitionCut>();
-        foreach (PartitionState partition in topics.ToArray().SelectMany(topic => topic.Partitions))
+        foreach (PartitionState partition in _state.Topics.ToArray().SelectMany(topic => topic.Partitions))
         {
             OffsetIndexItem? behind = partition.FindBehind(lastRemoved);
             if (found.TryGetValue(partition, out FirstMessage first))
@@ -42,7 +65,7 @@ internal sealed class TrimPlanner(TopicTable topics, ILogReader log)
                     (behind?.BaseOffset ?? row.EndOffset) - first.StoredCount,
                     (behind?.RecordBytesBefore ?? row.RecordBytes) - first.RecordBytes));
             }
-            else if (behind is null && partition.ToRow() is var row && MayGrowWithoutItem(row, logBytes))
+            else if (behind is null && partition.ToRow() is var row && MayGrowWithoutItem(row, _state.LogBytes))
             {
                 cuts.Add(new PartitionCut(
                     partition.Topic, partition.Partition, applied.Next, row.EndOffset, row.RecordBytes));
@@ -56,39 +79,12 @@ internal sealed class TrimPlanner(TopicTable topics, ILogReader log)
     private static bool MayGrowWithoutItem(PartitionRow row, long logBytes) =>
         row.LastIndex > LogIndex.Zero && logBytes - row.LogBytesAtItem < BrokerLimits.LogBytesPerIndexItem;
 
-    private bool TryFindFirstMessages(LogIndex lastRemoved, LogIndex applied, Dictionary<PartitionState, FirstMessage> found)
-    {
-        LogIndex next = lastRemoved.Next;
-        long bytes = 0;
-        while (next <= applied && bytes < BrokerLimits.LogBytesPerIndexItem)
-        {
-            IReadOnlyList<LogEntry> entries = log.Read(next, applied, (int)(BrokerLimits.LogBytesPerIndexItem - bytes));
-            if (entries.Count == 0)
-            {
-                return false;
-            }
-
-            for (int i = 0; i < entries.Count && bytes < BrokerLimits.LogBytesPerIndexItem; i++)
-            {
-                if (entries[i].Kind == EntryKind.Messages)
-                {
-                    Look(entries[i], lastRemoved, found);
-                }
-
-                bytes += entries[i].Record.Length;
-                next = entries[i].Index.Next;
-            }
-        }
-
-        return true;
-    }
-
     private void Look(LogEntry entry, LogIndex lastRemoved, Dictionary<PartitionState, FirstMessage> found)
     {
-        bool opened = MessageBatchReader.TryOpen(entry.Body.Span, out MessageBatchReader batch, out _);
-        Invariant.Require(opened);
+        Assert.True(MessageBatchReader.TryOpen(entry.Body.Span, out MessageBatchReader batch, out _));
+
         // An entry of an earlier topic of the same name is none of the partition's.
-        if (topics.Find(batch.Topic)?.FindPartition(batch.Partition) is not { } partition
+        if (_state.Topics.Find(batch.Topic)?.FindPartition(batch.Partition) is not { } partition
             || partition.FindBehind(lastRemoved)?.Index <= entry.Index
             || !partition.TryFindSkipped(entry.Index, out SkippedPositions? skipped))
         {
