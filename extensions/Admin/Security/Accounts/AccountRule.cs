@@ -44,6 +44,13 @@ internal sealed class AccountRule
             account = FindAccount(from, to);
         }
 
+        return Check(account);
+    }
+
+    /// <summary>Returns null if a local client is admitted.</summary>
+    /// <param name="account">The client's account, or null if it is unknown.</param>
+    public AccountRejection? Check(LocalAccount? account)
+    {
         if (account is { IsAdmitted: true })
         {
             return null;
@@ -88,6 +95,11 @@ internal sealed record LocalAccount(string Name, bool IsAdmitted)
     public static uint OwnUserId => geteuid();
 
     public static LocalAccount OfUserId(uint user) => new($"uid {user}", user == 0 || user == OwnUserId);
+
+    public static LocalAccount OfHiddenProcess(int id) => new(
+        $"process {id}, whose account is hidden: Windows identifies another account's process, even an administrator's, "
+        + "only to a privileged server",
+        IsAdmitted: false);
 
     [DllImport("libc")]
     private static extern uint geteuid();

@@ -1,77 +1,77 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Net;
 using System.Runtime.InteropServices;
 
 namespace Wiber.Client.Security.Accounts;
 
-/// <summary>
-/// Searches the processes of this account for a TCP socket with libproc, as lsof does. Only root may inspect other accounts' processes,
-/// and the kernel's table of sockets is a private interface.
-/// </summary>
+/// <summary>Finds the owner of a TCP socket in the kernel's list of connections, which needs no privileges.</summary>
 internal static class MacSocketOwner
 {
-    private const string Library = "/usr/lib/libproc.dylib";
-    private const int ByUser = 4;
-    private const int ListFiles = 1;
-    private const int SocketFile = 2;
-    private const int SocketInformation = 3;
-    private const int TcpKind = 2;
     private const int Version4Flag = 1;
+    private const int ClosedFlag = 1;
+    private const int SpareBytes = 64 * 1024;
 
-    // struct socket_fdinfo of sys/proc_info.h.
-    private const int InformationBytes = 792;
-    private const int KindOffset = 256;
-    private const int RemotePortOffset = 264;
-    private const int LocalPortOffset = 268;
-    private const int VersionOffset = 288;
-    private const int RemoteAddressOffset = 296;
-    private const int LocalAddressOffset = 312;
+    // The start of struct xtcpcb64 (netinet/tcp_var.h): its length, then an xinpcb64 that contains an xsocket64.
+    private const int RemotePortOffset = 20;
+    private const int LocalPortOffset = 22;
+    private const int VersionOffset = 96;
+    private const int RemoteAddressOffset = 100;
+    private const int LocalAddressOffset = 116;
+    private const int SocketOffset = 148;
+    private const int SocketBytes = 108;
+    private const int StateOffset = 166;
+    private const int UserOffset = 252;
 
-    /// <summary>Returns this account if it has the client's socket; otherwise null.</summary>
+    /// <summary>Unlike those of pcblist_n, the structures of this list are in the public SDK.</summary>
+    private static ReadOnlySpan<byte> ListName => "net.inet.tcp.pcblist64\0"u8;
+
+    /// <summary>Returns the owner of the client's socket, or null if it is unknown.</summary>
     public static LocalAccount? Find(IPEndPoint client, IPEndPoint server)
     {
-        uint user = LocalAccount.OwnUserId;
-        byte[] socket = new byte[InformationBytes];
-        foreach (int process in ReadList((list, bytes) => proc_listpids(ByUser, user, list, bytes)))
+        nint bytes = 0;
+        if (sysctlbyname(in ListName[0], null, ref bytes, 0, 0) != 0)
         {
-            // Each file is a descriptor and a type.
-            ReadOnlySpan<int> files = ReadList((list, bytes) => proc_pidinfo(process, ListFiles, 0, list, bytes));
-            for (int index = 0; index + 1 < files.Length; index += 2)
+            return null;
+        }
+
+        // The list can grow between the two calls.
+        byte[] list = ArrayPool<byte>.Shared.Rent((int)bytes + SpareBytes);
+        bytes = list.Length;
+        uint? user = sysctlbyname(in ListName[0], list, ref bytes, 0, 0) == 0 ? FindUser(list.AsSpan(0, (int)bytes), client, server) : null;
+        ArrayPool<byte>.Shared.Return(list);
+        return user is { } id ? LocalAccount.OfUserId(id) : null;
+    }
+
+    /// <summary>Searches a list in which each record starts with its length. The first and the last record are short headers.</summary>
+    internal static uint? FindUser(ReadOnlySpan<byte> list, IPEndPoint client, IPEndPoint server)
+    {
+        while (list.Length >= sizeof(int) && BitConverter.ToInt32(list) is > 0 and var length && length <= list.Length)
+        {
+            ReadOnlySpan<byte> entry = list[..length];
+            list = list[length..];
+
+            // A record without a socket has zeros in its place, which would read as root.
+            if (length >= SocketOffset + SocketBytes
+                && BitConverter.ToInt32(entry[SocketOffset..]) == SocketBytes
+                && (entry[StateOffset] & ClosedFlag) == 0
+                && Matches(entry, LocalAddressOffset, LocalPortOffset, client)
+                && Matches(entry, RemoteAddressOffset, RemotePortOffset, server))
             {
-                if (files[index + 1] == SocketFile
-                    && proc_pidfdinfo(process, files[index], SocketInformation, socket, InformationBytes) == InformationBytes
-                    && BitConverter.ToInt32(socket, KindOffset) == TcpKind
-                    && Matches(socket, LocalAddressOffset, LocalPortOffset, client)
-                    && Matches(socket, RemoteAddressOffset, RemotePortOffset, server))
-                {
-                    return LocalAccount.OfUserId(user);
-                }
+                return BitConverter.ToUInt32(entry[UserOffset..]);
             }
         }
 
         return null;
     }
 
-    /// <summary>Without a buffer, libproc returns a size that leaves space for new entries.</summary>
-    private static ReadOnlySpan<int> ReadList(Func<int[]?, int, int> read)
+    private static bool Matches(ReadOnlySpan<byte> entry, int addressOffset, int portOffset, IPEndPoint endPoint)
     {
-        int[] list = new int[Math.Max(read(null, 0), 0) / sizeof(int)];
-        return list.AsSpan(0, Math.Clamp(read(list, list.Length * sizeof(int)) / sizeof(int), 0, list.Length));
+        ReadOnlySpan<byte> address = entry.Slice(addressOffset, 16);
+        return BinaryPrimitives.ReadUInt16BigEndian(entry[portOffset..]) == endPoint.Port
+            && ((entry[VersionOffset] & Version4Flag) != 0 ? address[^4..] : address).SequenceEqual(endPoint.Address.GetAddressBytes());
     }
 
-    private static bool Matches(byte[] socket, int addressOffset, int portOffset, IPEndPoint endPoint)
-    {
-        ReadOnlySpan<byte> address = socket.AsSpan(addressOffset, 16);
-        return BinaryPrimitives.ReadUInt16BigEndian(socket.AsSpan(portOffset)) == endPoint.Port
-            && ((socket[VersionOffset] & Version4Flag) != 0 ? address[^4..] : address).SequenceEqual(endPoint.Address.GetAddressBytes());
-    }
-
-    [DllImport(Library)]
-    private static extern int proc_listpids(int type, uint user, [Out] int[]? list, int bytes);
-
-    [DllImport(Library)]
-    private static extern int proc_pidinfo(int process, int flavor, ulong argument, [Out] int[]? list, int bytes);
-
-    [DllImport(Library)]
-    private static extern int proc_pidfdinfo(int process, int file, int flavor, [Out] byte[] information, int bytes);
+    [DllImport("libc")]
+    private static extern int sysctlbyname(in byte name, [Out] byte[]? value, ref nint bytes, nint newValue, nint newBytes);
 }

@@ -14,6 +14,7 @@ internal static class WindowsSocketOwner
 {
     /// <summary>TCP_TABLE_OWNER_PID_ALL. On Wine, the table of connections omits a client that has stopped sending.</summary>
     private const int AllWithProcess = 5;
+    private const int AccessDenied = 5;
     private const int InsufficientBuffer = 122;
     private const int QueryLimitedInformation = 0x1000;
 
@@ -23,7 +24,7 @@ internal static class WindowsSocketOwner
     /// <summary>MIB_TCP6ROW_OWNER_PID.</summary>
     private static readonly RowLayout Version6 = new(AddressFamily.InterNetworkV6, Bytes: 56, AddressBytes: 16, Local: 0, Remote: 24, Port: 20);
 
-    /// <summary>Returns the owner of the client's socket, or null if it is unknown or this process may not query it.</summary>
+    /// <summary>Returns the owner of the client's socket, or null if the socket or its process is gone.</summary>
     public static LocalAccount? Find(IPEndPoint client, IPEndPoint server)
     {
         // The IPv4 connection of a dual-mode socket can be in either table.
@@ -35,7 +36,7 @@ internal static class WindowsSocketOwner
         using SafeProcessHandle process = OpenProcess(QueryLimitedInformation, inherit: false, id);
         if (process.IsInvalid || !OpenProcessToken(process, TokenAccessLevels.Query, out SafeAccessTokenHandle token))
         {
-            return null;
+            return Marshal.GetLastPInvokeError() == AccessDenied ? LocalAccount.OfHiddenProcess(id) : null;
         }
 
         using (token)
@@ -82,10 +83,10 @@ internal static class WindowsSocketOwner
     [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
     private static extern int GetExtendedTcpTable([Out] byte[] table, ref int bytes, bool sort, AddressFamily family, int kind, int reserved);
 
-    [DllImport("kernel32")]
+    [DllImport("kernel32", SetLastError = true)]
     private static extern SafeProcessHandle OpenProcess(int access, bool inherit, int id);
 
-    [DllImport("advapi32")]
+    [DllImport("advapi32", SetLastError = true)]
     private static extern bool OpenProcessToken(SafeProcessHandle process, TokenAccessLevels access, out SafeAccessTokenHandle token);
 
     /// <summary>The offsets of the two addresses in a row, and that of a port from its address. The process ID is last.</summary>

@@ -69,6 +69,10 @@ public sealed class AccountRuleTests
         Assert.Equal(restrictsPeers, AccountRule.ForPeers(config) is not null);
     }
 
+    [Fact]
+    public void A_process_that_Windows_hides_is_rejected_with_that_reason() => Assert.Matches(
+        "process 7, whose account is hidden.*administrator.*enable tokens", _rule.Check(LocalAccount.OfHiddenProcess(7))?.Reason);
+
     private static Socket CreateSocket(bool isDualMode) =>
         isDualMode ? new(SocketType.Stream, ProtocolType.Tcp) : new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
 
