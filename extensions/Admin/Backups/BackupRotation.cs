@@ -27,7 +27,7 @@ internal static class BackupRotation
 
     /// <param name="newest">The verified backup that was just written. It is kept even if the clock was set back.</param>
     /// <param name="keep">The number of backups to keep, including that one.</param>
-    /// <param name="report">Receives a message for each deleted file, and one for the files of other clusters.</param>
+    /// <param name="report">Receives a message for each deleted file, and the names of the files that cannot be attributed to this cluster.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     public static async Task ApplyAsync(BackupSummary newest, int keep, Action<string> report, CancellationToken cancellationToken)
     {
@@ -35,6 +35,7 @@ internal static class BackupRotation
         string prefix = name[..(name.LastIndexOf('-') + 1)];
         int kept = 1;
         List<string> foreign = [];
+        List<string> unreadable = [];
         foreach (FileInfo file in new FileInfo(newest.Path).Directory!.GetFiles().OrderByDescending(each => each.Name, StringComparer.Ordinal))
         {
             bool isAbandoned = IsGenerated(file.Name, prefix, BackupFile.Extension + BackupFile.TemporarySuffix)
@@ -47,7 +48,7 @@ internal static class BackupRotation
             BackupManifest? manifest = await TryReadManifestAsync(file, cancellationToken).ConfigureAwait(false);
             if (manifest?.ClusterId is null || manifest.ClusterId != newest.Manifest.ClusterId)
             {
-                foreign.Add(file.Name);
+                (manifest is null ? unreadable : foreign).Add(file.Name);
                 continue;
             }
 
@@ -60,12 +61,16 @@ internal static class BackupRotation
             }
         }
 
-        if (foreign.Count > 0)
+        ReportKept("files without this cluster's id, such as backups from before a restore", foreign);
+        ReportKept("files without a readable manifest, such as interrupted backups", unreadable);
+
+        void ReportKept(string kind, List<string> names)
         {
-            string more = foreign.Count > ReportedNamesMax ? $", and {foreign.Count - ReportedNamesMax} older ones" : "";
-            report(
-                "files without this cluster's id, such as backups from before a restore, stay until you delete them: "
-                + string.Join(", ", foreign.Take(ReportedNamesMax)) + more);
+            if (names.Count > 0)
+            {
+                string more = names.Count > ReportedNamesMax ? $", and {names.Count - ReportedNamesMax} older ones" : "";
+                report($"{kind}, stay until you delete them: {string.Join(", ", names.Take(ReportedNamesMax))}{more}");
+            }
         }
     }
 

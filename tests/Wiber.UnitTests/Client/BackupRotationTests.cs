@@ -39,6 +39,8 @@ public sealed class BackupRotationTests : IDisposable
         Write("shop-20260104T030000Z.wiberbackup", clusterId: null);
         File.SetLastWriteTimeUtc(Write("shop-20260105T030000Z.wiberbackup.new", "other").Path, DateTime.UtcNow.AddDays(-1));
         await File.WriteAllTextAsync(PathOf("shop-20990101T030000Z.wiberbackup"), "");
+        await File.WriteAllTextAsync(PathOf("shop-20250101T030000Z.wiberbackup.new"), "");
+        File.SetLastWriteTimeUtc(PathOf("shop-20250101T030000Z.wiberbackup.new"), DateTime.UtcNow.AddDays(-1));
         var reported = new List<string>();
 
         await BackupRotation.ApplyAsync(Write("shop-20260106T030000Z.wiberbackup", "own"), keep: 2, reported.Add, default);
@@ -47,11 +49,12 @@ public sealed class BackupRotationTests : IDisposable
             [
                 $"deleted {oldest.Path}",
                 "files without this cluster's id, such as backups from before a restore, stay until you delete them: "
-                + "shop-20990101T030000Z.wiberbackup, shop-20260105T030000Z.wiberbackup.new, shop-20260104T030000Z.wiberbackup, "
-                + "shop-20260103T030000Z.wiberbackup",
+                + "shop-20260105T030000Z.wiberbackup.new, shop-20260104T030000Z.wiberbackup, shop-20260103T030000Z.wiberbackup",
+                "files without a readable manifest, such as interrupted backups, stay until you delete them: "
+                + "shop-20990101T030000Z.wiberbackup, shop-20250101T030000Z.wiberbackup.new",
             ],
             reported);
-        Assert.Equal(6, _folder.GetFiles().Length);
+        Assert.Equal(7, _folder.GetFiles().Length);
     }
 
     [Theory]
