@@ -181,36 +181,17 @@ public sealed class TestWiberBackupCommand : WiberCommand
 /// </example>
 [Cmdlet(VerbsData.Restore, "WiberCluster", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Medium)]
 [OutputType(typeof(WiberBackup))]
-public sealed class RestoreWiberClusterCommand : ClusterCommand
+public sealed class RestoreWiberClusterCommand : ClusterCommand, IDynamicParameters
 {
+    private readonly RestoreParameters _restore = new();
+
     /// <summary>Specifies the backup file.</summary>
     [Parameter(Mandatory = true, Position = 0)]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
     public string Path { get; set; } = "";
 
-    /// <summary>
-    /// Specifies whether the restored cluster replaces the original, and runs its schedules, or is a copy, and pauses them. Required for a
-    /// backup with tokens or schedules.
-    /// </summary>
-    [Parameter]
-    [ValidateNotNull]
-    public RestoreMode? As { get; set; }
-
-    /// <summary>
-    /// Specifies the tokens of the backup that stay valid. Wildcards are allowed. The others are revoked. Required for a replacement with
-    /// tokens.
-    /// </summary>
-    [Parameter]
-    [SupportsWildcards]
-    [ArgumentCompleter(typeof(NoCompleter))]
-    [NoScriptBlock]
-    [ValidateNotNull]
-    public string[]? KeepTokens { get; set; }
-
-    /// <summary>Restores even if a node or a moved data directory is newer than the backup, or a node on another host is down.</summary>
-    [Parameter]
-    public SwitchParameter AcceptLoss { get; set; }
+    object IDynamicParameters.GetDynamicParameters() => _restore;
 
     internal override void ProcessInput()
     {
@@ -218,8 +199,7 @@ public sealed class RestoreWiberClusterCommand : ClusterCommand
         BackupFile file = new BackupFile(ResolvePath(Path)).WithProgress(ProgressOf("Restoring"));
         if (ShouldProcess($"cluster of {config.FilePath}", $"Restore from {file.Path}"))
         {
-            var options = new RestoreOptions { As = As, KeepTokens = KeepTokens, AcceptLoss = AcceptLoss };
-            Await(token => new OfflineBackups(config) { Warn = Warn, RestoreOptions = options }.RestoreAsync(file, token));
+            Await(token => new OfflineBackups(config) { Warn = Warn, RestoreOptions = _restore.ToOptions() }.RestoreAsync(file, token));
             WriteObject(new WiberBackup(Await(file.VerifyAsync)) { RestoreTested = true });
         }
     }

@@ -1,8 +1,8 @@
 using System.Management.Automation;
-using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Client.Setup;
+using Wiber.PowerShell.Cluster;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
@@ -168,8 +168,10 @@ public sealed class NewWiberBundleCommand : ClusterCommand
 /// </example>
 [Cmdlet(VerbsLifecycle.Install, "WiberNode", SupportsShouldProcess = true)]
 [OutputType(typeof(InstalledNode))]
-public sealed class InstallWiberNodeCommand : WiberCommand
+public sealed class InstallWiberNodeCommand : WiberCommand, IDynamicParameters
 {
+    private readonly RestoreParameters _restore = new();
+
     /// <summary>Specifies a bundle from New-WiberCluster, New-WiberBundle or Add-WiberNode.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
     [Alias("FullName")]
@@ -201,28 +203,7 @@ public sealed class InstallWiberNodeCommand : WiberCommand
     [ValidateNotNullOrEmpty]
     public string? Restore { get; set; }
 
-    /// <summary>
-    /// Specifies whether the restored cluster replaces the original, and runs its schedules, or is a copy, and pauses them. Required for a
-    /// backup with tokens or schedules.
-    /// </summary>
-    [Parameter]
-    [ValidateNotNull]
-    public RestoreMode? As { get; set; }
-
-    /// <summary>
-    /// Specifies the tokens of the backup that stay valid. Wildcards are allowed. The others are revoked. Required for a replacement with
-    /// tokens.
-    /// </summary>
-    [Parameter]
-    [SupportsWildcards]
-    [ArgumentCompleter(typeof(NoCompleter))]
-    [NoScriptBlock]
-    [ValidateNotNull]
-    public string[]? KeepTokens { get; set; }
-
-    /// <summary>Restores even if a node or a moved data directory is newer than the backup, or a node on another host is down.</summary>
-    [Parameter]
-    public SwitchParameter AcceptLoss { get; set; }
+    object IDynamicParameters.GetDynamicParameters() => _restore;
 
     internal override void ProcessInput()
     {
@@ -233,7 +214,7 @@ public sealed class InstallWiberNodeCommand : WiberCommand
             AsService = Service || User,
             ForUser = User,
             BackupPath = string.IsNullOrEmpty(Restore) ? null : ResolvePath(Restore),
-            RestoreOptions = new() { As = As, KeepTokens = KeepTokens, AcceptLoss = AcceptLoss },
+            RestoreOptions = _restore.ToOptions(),
         };
         var installation = new NodeInstallation(request, Detail) { Warn = Warn };
         if (ShouldProcess($"{request.BundlePath} as {installation.ConfigPath}", "Install"))

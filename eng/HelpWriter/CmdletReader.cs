@@ -29,6 +29,11 @@ internal static class CmdletReader
         ];
     }
 
+    /// <summary>The properties of a cmdlet, and those of its dynamic parameters.</summary>
+    public static PropertyInfo[] ListProperties(Type cmdlet) => Activator.CreateInstance(cmdlet) is IDynamicParameters source
+        ? [.. cmdlet.GetProperties(), .. source.GetDynamicParameters()!.GetType().GetProperties()]
+        : cmdlet.GetProperties();
+
     private static CmdletDescription Read(Type type, CustomAttributeData attribute, DocComments comments) => new()
     {
         Verb = (string)attribute.ConstructorArguments[0].Value!,
@@ -40,7 +45,7 @@ internal static class CmdletReader
         Examples = comments.Examples(type),
         Parameters =
         [
-            .. type.GetProperties().Where(IsShown)
+            .. ListProperties(type).Where(IsShown)
                 .OrderBy(property => property.DeclaringType == type ? 0 : 1)
                 .DistinctBy(property => property.Name)
                 .Select(property => Read(property, comments))

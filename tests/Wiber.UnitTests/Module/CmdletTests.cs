@@ -194,6 +194,12 @@ public sealed class CmdletTests
         Assert.Equal("Timeout", FailureCatalog.Find(new TimeoutException())!.Id);
     }
 
+    [Theory]
+    [InlineData("Restore-WiberCluster")]
+    [InlineData("Install-WiberNode")]
+    public void A_cmdlet_that_restores_has_the_shared_parameters(string name) =>
+        Assert.Empty(((string[])["AcceptLoss", "As", "KeepTokens"]).Except(Find(name).Parameters.Select(each => each.Name)));
+
     private static IEnumerable<string> ReadExported(string list)
     {
         string manifest = File.ReadAllText(FileOf("Wiber.psd1"));
@@ -201,7 +207,7 @@ public sealed class CmdletTests
         return Regex.Matches(exported, "'(.*?)'").Select(match => match.Groups[1].Value);
     }
 
-    private static bool Has(string cmdlet, ParameterDescription parameter, string attribute) => Find(cmdlet).Class.GetProperties()
+    private static bool Has(string cmdlet, ParameterDescription parameter, string attribute) => CmdletReader.ListProperties(Find(cmdlet).Class)
         .First(property => property.Name == parameter.Name).GetCustomAttributesData()
         .Any(data => data.AttributeType.Name == $"{attribute}Attribute");
 
