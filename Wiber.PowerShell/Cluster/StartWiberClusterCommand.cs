@@ -84,7 +84,10 @@ public sealed class StartWiberClusterCommand : ClusterCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public new object Timeout { get; set; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>Creates a new, empty cluster if no node has data, even if one was created before. It deletes no data.</summary>
+    /// <summary>
+    /// Creates a new, empty cluster if no node has data, even if one was created before. It deletes no data. The cmdlet fails until a
+    /// cluster exists, so with several hosts only the last one succeeds.
+    /// </summary>
     [Parameter]
     public SwitchParameter NewCluster { get; set; }
 
@@ -172,9 +175,14 @@ public sealed class StartWiberClusterCommand : ClusterCommand
             status = creation.Applies ? Await(token => creation.RunAsync(notes.Add, token)) : WaitForLeader(connection, nodes);
             notes.ForEach(Say);
             var warnings = new List<string>();
-            var readiness = new ReadinessWait(config, connection.Client, warnings.Add) { AllowsNewCluster = NewCluster };
+            var readiness = new ReadinessWait(config, connection.Client, warnings.Add);
             Await(token => readiness.RunAsync(nodes, token));
             warnings.ForEach(WriteWarning);
+            if (NewCluster)
+            {
+                Await(token => readiness.RequireClusterAsync(nodes, status, token));
+            }
+
             Await(_ => watch);
         }
         finally

@@ -31,6 +31,7 @@ internal static class UpVerb
             The command waits until /readyz succeeds on each local member. It gives up after 15 seconds without progress, or
             after --timeout (at least 15), and exits with 3; the nodes keep running. It only warns about a member if a majority
             is ready, a disk is full, this host has no token, or no node is ready while a node on another host is down.
+            With --new-cluster, it exits with 3 until a cluster exists, so with several hosts only the last one succeeds.
 
             Examples:
               wiber up
@@ -117,7 +118,7 @@ internal static class UpVerb
         }
 
         var deadline = new StartDeadline(timeout, isFixed: context.HasTimeout || !requiresReadiness, TimeProvider.System);
-        var readiness = new ReadinessWait(config, client, context.Error.WriteLine) { AllowsNewCluster = control.AllowsNewCluster };
+        var readiness = new ReadinessWait(config, client, context.Error.WriteLine);
         await readiness.RunAsync(nodes, context.CancellationToken);
         bool isHost = others.Length > 0 || control.IsHostWithoutToken(client);
         bool hasMajority = nodes.Count(node => node.Error is null) > config.Nodes.Count / 2;
@@ -138,6 +139,11 @@ internal static class UpVerb
         }
 
         string[] unready = requiresReadiness ? await readiness.FindUnreadyAsync(nodes, status, deadline, context.CancellationToken) : [];
+        if (control.AllowsNewCluster)
+        {
+            await readiness.RequireClusterAsync(nodes, status, context.CancellationToken);
+        }
+
         return unready.Length == 0 ? ExitCode.Done : throw new CommandException(
             ExitCode.NoLeader,
             string.Join(Environment.NewLine, ["these nodes are running, but did not become ready in time:", .. unready]));

@@ -54,9 +54,10 @@ public sealed class RestoreHostsTests : IAsyncLifetime
         Assert.Matches(Split, await ExpectAsync(1, "admin", "doctor"));
 
         // Both hosts have loopback addresses, so this also tries to start n2, and the exit code is that of its failure.
-        (_, _, string errors) = await ProgramRun.OfAsync(
+        (int exitCode, _, string errors) = await ProgramRun.OfAsync(
             ProgramRun.Locate("Wiber.Tui", "wiber"), ["up", "--new-cluster", "--config", ConfigOf("n1")], null, TimeSpan.FromMinutes(2));
-        Assert.Contains("n1 is in no new cluster", errors, StringComparison.Ordinal);
+        Assert.Contains("n1 has started, but is not ready", errors, StringComparison.Ordinal);
+        Assert.NotEqual(0, exitCode);
     }
 
     /// <summary>Creates a cluster of two hosts, and returns the arguments that restore its backup.</summary>

@@ -21,9 +21,6 @@ internal sealed class ReadinessWait(ClusterConfig config, WiberClient client, Ac
 
     private bool _isStatusDenied = config.Security.Tokens is not null && !client.HasToken;
 
-    /// <summary>Whether the start has asked for a new cluster. Only a ready node confirms that a cluster exists.</summary>
-    public bool AllowsNewCluster { get; init; }
-
     public Task RunAsync(IEnumerable<StartedNode> nodes, CancellationToken cancellationToken) => RunAsync(
         nodes.Where(node => node is { Error: null, Before: not NodeRunState.Suspended }).Select(node => node.Node), cancellationToken);
 
@@ -38,11 +35,6 @@ internal sealed class ReadinessWait(ClusterConfig config, WiberClient client, Ac
                     || !await CanBecomeReadyAsync(node, cancellationToken).ConfigureAwait(false))
                 {
                     warn($"{node.Id} has started, but is not ready: {error.Detail}");
-                    if (AllowsNewCluster)
-                    {
-                        warn($"{node.Id} is in no new cluster yet; one is created only when every node responds, and none has data");
-                    }
-
                     break;
                 }
 
@@ -89,6 +81,24 @@ internal sealed class ReadinessWait(ClusterConfig config, WiberClient client, Ac
 
             status = await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Confirms a request for a new cluster. Without a token, the status has no leader, but a ready node proves one.</summary>
+    /// <exception cref="TimeoutException">No local node belongs to a cluster that has a leader.</exception>
+    public async Task RequireClusterAsync(IReadOnlyList<StartedNode> local, ClusterStatus status, CancellationToken cancellationToken)
+    {
+        if (status.Leader is not null)
+        {
+            return;
+        }
+
+        WiberApiException?[] errors = await CheckAsync(local.Select(each => each.Node), cancellationToken).ConfigureAwait(false);
+        if (errors.Length > 0 && !errors.Contains(null))
+        {
+            throw new TimeoutException(
+                "no new cluster exists yet; the nodes keep running, and create one when every node responds and none has data. "
+                + "Run `wiber up --new-cluster` on the remaining hosts, or `wiber doctor` for the cause");
         }
     }
 

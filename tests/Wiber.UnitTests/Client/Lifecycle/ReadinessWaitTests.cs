@@ -39,6 +39,24 @@ public sealed class ReadinessWaitTests
     }
 
     [Theory]
+    [InlineData("ready", null, false)]
+    [InlineData("unready", "n2", false)]
+    [InlineData("unready", null, true)]
+    [InlineData("down", null, true)]
+    public async Task Only_a_leader_or_a_ready_node_confirms_a_new_cluster(string state, string? leader, bool fails)
+    {
+        await using FakeApiNode fake = await StartAsync(state);
+        var node = new NodeConfig { Id = "n1", Host = fake.Uri.Host, Port = fake.Uri.Port };
+        var config = new ClusterConfig("c", Path.Combine(Path.GetTempPath(), "cluster.toml"), "data", new RaftOptions(), [node]);
+        using var client = new WiberClient(config, new WiberClientOptions { StatusTimeout = TimeSpan.FromMinutes(1) });
+
+        Exception? error = await Record.ExceptionAsync(() => new ReadinessWait(config, client, _ => { }).RequireClusterAsync(
+            [new StartedNode(node, NodeRunState.Down, null)], new ClusterStatus { Leader = leader, Nodes = [] }, CancellationToken.None));
+
+        Assert.Equal(fails ? typeof(TimeoutException) : null, error?.GetType());
+    }
+
+    [Theory]
     [InlineData("catching_up", 2, false, 15)]
     [InlineData("catching_up", 1, false, 5)]
     [InlineData("catching_up", 11, false, 5)]
