@@ -85,7 +85,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         }
 
         IEnumerable<Uri> seeds = config is { View: not null, Addresses: { } addresses } ? addresses.Select(NodeAddress.Normalize) : _nodes;
-        var links = new LinkTable(seeds, config?.View, config?.RequiredCluster)
+        var links = new LinkTable(seeds, config?.View, config?.RequiredCluster ?? ClusterAddresses.FindRequiredCluster(seeds))
         {
             UsesSeedsOnly = proxy is not null,
             IsFromFile = config is { Addresses: null },

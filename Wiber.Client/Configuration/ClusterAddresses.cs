@@ -9,6 +9,9 @@ namespace Wiber.Client.Configuration;
 /// <summary>Works with a cluster that is specified by node addresses instead of a cluster.toml.</summary>
 internal static class ClusterAddresses
 {
+    /// <summary>The environment variable with the only cluster that clients accept at the addresses of WIBER_CONFIG.</summary>
+    internal const string IdVariable = "WIBER_CLUSTER_ID";
+
     private const int DefaultPort = 9101;
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
@@ -94,6 +97,13 @@ internal static class ClusterAddresses
         return Create(config.Name, config.DataDirectory, addresses, nodes, config.Security, view);
     }
 
+    /// <summary>Returns the cluster that an installed worker and its jobs expect at the worker's addresses; otherwise null.</summary>
+    internal static string? FindRequiredCluster(IEnumerable<Uri> addresses) =>
+        Environment.GetEnvironmentVariable(IdVariable) is { Length: > 0 } id
+        && Environment.GetEnvironmentVariable(ClusterConfig.PathVariable) == Format(addresses)
+            ? id
+            : null;
+
     /// <summary>Queries all addresses, and retries until one responds or the call times out.</summary>
     private static async Task<(Uri Address, NodeStatus Status)[]> QueryAsync(
         WiberClient client, IReadOnlyList<Uri> addresses, WiberClientOptions options, CancellationToken cancellationToken)
@@ -107,7 +117,8 @@ internal static class ClusterAddresses
             if (requests.Select(request => request.Exception?.InnerException).OfType<WiberApiException>()
                 .FirstOrDefault(error => error.Code == WiberErrorCodes.OtherCluster) is { } other)
             {
-                throw new ClusterConfigException(Format(addresses), null, null, $"the addresses belong to different clusters: {other.Detail}");
+                string reason = FindRequiredCluster(addresses) is null ? "the addresses belong to different clusters" : IdVariable;
+                throw new ClusterConfigException(Format(addresses), null, null, $"{reason}: {other.Detail}");
             }
 
             if (requests.Any(request => request.IsCompletedSuccessfully))

@@ -254,13 +254,14 @@ internal static class WorkerInstallVerb
         string? authority = config.Addresses is null ? config.Tls?.Authority : Environment.GetEnvironmentVariable(WiberClient.AuthorityVariable);
         IEnumerable<Uri> addresses = config.Addresses ?? config.Nodes.Select(node => node.ClientUri);
         string[] proxy = ForwardProxy.Find(context.ClientOptions, config) is null ? [] : ForwardProxy.ListVariables();
+        string[] id = config.RequiredCluster is { } cluster ? [$"{ClusterAddresses.IdVariable}={cluster}"] : [];
         return new WorkerRequest(
             ConsoleExecutable.Locate(), ClusterAddresses.Format(addresses), program.Arguments)
         {
             Script = program.Script,
             Account = account,
             Token = token,
-            Variables = [.. program.Variables.Union(proxy)],
+            Variables = [.. program.Variables.Union(proxy), .. id],
             Authority = string.IsNullOrEmpty(authority) ? null : authority,
         };
     }

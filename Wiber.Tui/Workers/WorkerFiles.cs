@@ -15,7 +15,7 @@ internal sealed class WorkerFiles(string folder)
 
     public string Token => Path.Combine(folder, "token");
 
-    /// <summary>The variables for the proxy and the webhook, as lines of NAME=VALUE. They may contain a password.</summary>
+    /// <summary>The variables for the proxy, the webhook and the cluster id, as lines of NAME=VALUE. They may contain a password.</summary>
     public string Variables => Path.Combine(folder, "proxy");
 
     /// <summary>The existing files that only the worker's account may read.</summary>

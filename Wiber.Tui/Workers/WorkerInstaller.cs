@@ -148,7 +148,7 @@ internal sealed record WorkerRequest(string Cli, string Addresses, string[] Argu
 
     public string? Token { get; init; }
 
-    /// <summary>The variables for the proxy and the webhook, as NAME=VALUE.</summary>
+    /// <summary>The variables for the proxy, the webhook and the cluster id, as NAME=VALUE.</summary>
     public string[] Variables { get; init; } = [];
 
     /// <summary>The path of the CA certificate.</summary>

@@ -1,5 +1,8 @@
+using System.Diagnostics;
+using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Client.Security;
 
 namespace Wiber.ClusterTests;
 
@@ -47,6 +50,35 @@ public sealed class ClusterCreationTests : IAsyncLifetime
 
         await ExpectAsync(0, "recorded the cluster id", Admin, "up", "--new-cluster", "--timeout", "60");
         await ExpectAsync(0, "", Admin, "send", "t", "new", "--timeout", "60");
+    }
+
+    [Fact]
+    public async Task The_environment_of_an_installed_worker_accepts_only_the_recorded_cluster()
+    {
+        await ExpectAsync(0, "", Admin, "up", "--timeout", "60");
+        ClusterConfig config = ClusterConfig.Load(Admin);
+        string addresses = ClusterAddresses.Format(config.Nodes.Select(node => node.ClientUri));
+        const string Other = "wiber/0000000000000000";
+
+        Assert.Equal("", await SendAsync(addresses, config.RequiredCluster));
+        Assert.Contains("install its workers again", await SendAsync(addresses, Other), StringComparison.Ordinal);
+        Assert.Equal("", await SendAsync("https://127.0.0.1:1", Other));
+
+        // Returns the error, if the command fails.
+        async Task<string> SendAsync(string workerAddresses, string? id)
+        {
+            ProcessStartInfo start = new(ProgramRun.Locate("Wiber.Tui", "wiber"));
+            start.Environment[ClusterConfig.PathVariable] = workerAddresses;
+            start.Environment[ClusterAddresses.IdVariable] = id;
+            start.Environment[WiberClient.AuthorityVariable] = config.Tls!.Authority;
+            start.Environment[ApiToken.Variable] = ClientLogin.Find(config);
+            start.RedirectStandardError = true;
+            Array.ForEach(["send", "t", "x", "--config", addresses, "--timeout", "60"], start.ArgumentList.Add);
+            using Process process = Process.Start(start)!;
+            string errors = await process.StandardError.ReadToEndAsync();
+            await process.WaitForExitAsync();
+            return process.ExitCode == 0 ? "" : $"exit code {process.ExitCode}: {errors}";
+        }
     }
 
     [Fact]

@@ -74,7 +74,7 @@ internal sealed class ClusterGate(
                 ProblemCode.OtherCluster,
                 $"the request is for cluster {expected}, but this node belongs to another cluster, {Id}; "
                 + "check where the address leads. To use that cluster, reconnect; if cluster.toml has an id, first run "
-                + "`wiber up --accept-cluster`"))
+                + "`wiber up --accept-cluster`, and install its workers again"))
             : next(context);
     }
 
