@@ -5,13 +5,16 @@ namespace Wiber.Client.Api;
 /// <summary>Describes a topic as known to one node.</summary>
 public sealed record TopicDescription
 {
+    /// <summary>Kafka reports only offsets, which include transaction markers, aborted messages and gaps.</summary>
+    internal const long UnknownCount = -1;
+
     /// <summary>Gets the topic name.</summary>
     public required string Topic { get; init; }
 
     /// <summary>Gets the partitions.</summary>
     public required IReadOnlyList<PartitionDescription> Partitions { get; init; }
 
-    /// <summary>Gets the number of readable messages across all partitions. On Kafka, it is an upper bound.</summary>
+    /// <summary>Gets the number of readable messages across all partitions, or -1 on Kafka, which does not count them.</summary>
     public long MessageCount { get; init; }
 
     /// <summary>Gets the size of those messages before compression in bytes, or null from an older node.</summary>
@@ -192,6 +195,6 @@ public sealed record PartitionDescription
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? HighWatermark { get; init; }
 
-    /// <summary>Gets the number of readable messages. Kafka reports only offsets, which include transaction markers and gaps.</summary>
+    /// <summary>Gets the number of readable messages, or -1 on Kafka, which does not count them.</summary>
     public long MessageCount { get; init; }
 }

@@ -78,9 +78,10 @@ public sealed class WaitWiberConsumerGroupCommand : ClusterCommand
         }
     }
 
-    private static string DescribeLag(GroupDescription group) =>
-        $"{group.Lag} {(group.Jobs is null ? "message" : "job")}{(group.Lag == 1 ? " is" : "s are")} unfinished"
-        + (group.Jobs is { } jobs ? $" ({jobs.Running} running, {jobs.Retrying} retrying)" : "");
+    private static string DescribeLag(GroupDescription group) => group.Kind == "kafka"
+        ? $"its lag is {group.Lag}"
+        : $"{group.Lag} {(group.Jobs is null ? "message" : "job")}{(group.Lag == 1 ? " is" : "s are")} unfinished"
+            + (group.Jobs is { } jobs ? $" ({jobs.Running} running, {jobs.Retrying} retrying)" : "");
 
     /// <summary>
     /// Checks a group without lag against its topics. A description omits a topic in which the group has neither an

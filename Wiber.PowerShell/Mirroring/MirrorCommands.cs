@@ -154,7 +154,7 @@ public sealed class TestWiberMirrorCommand : MirrorCommand
     [Parameter]
     public SwitchParameter Quiet { get; set; }
 
-    /// <summary>Accepts fewer replicas, a shorter retention or narrower timestamp limits on the target.</summary>
+    /// <summary>Accepts fewer replicas, a shorter retention, narrower timestamp limits or expiring offsets on the target.</summary>
     [Parameter]
     public SwitchParameter AcceptWeakerTarget { get; set; }
 

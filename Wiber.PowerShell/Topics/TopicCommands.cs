@@ -282,7 +282,7 @@ public sealed class SetWiberTopicCommand : TopicSettingsCommand
         bool dropsMessages = Retention is TimeSpan { Ticks: > 0 }
             || RetentionBytes > 0 || RetentionMessages > 0
             || ((Compact || DeleteFinished) && Await(token => connection.Client.GetTopicAsync(name, token)) is
-                { MessageCount: > 0, CleanupPolicy: CleanupPolicies.Delete, DeleteFinished: false });
+                { MessageCount: not 0, CleanupPolicy: CleanupPolicies.Delete, DeleteFinished: false });
         return !dropsMessages || Force || MayLoseData(
             $"Messages in {name} (cluster of {connection.ConfigOrAddresses}) that the new settings do not retain will be deleted.",
             "Change the retention?");

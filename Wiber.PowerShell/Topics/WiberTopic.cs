@@ -17,7 +17,7 @@ public sealed class WiberTopic
     {
         Topic = topic.Topic;
         Partitions = topic.Partitions;
-        MessageCount = topic.MessageCount;
+        MessageCount = topic.MessageCount == TopicDescription.UnknownCount ? null : topic.MessageCount;
         LiveBytes = topic.LiveBytes;
         DiskBytes = topic.DiskBytes;
         ReclaimableBytes = topic.ReclaimableBytes;
@@ -45,8 +45,8 @@ public sealed class WiberTopic
     /// <summary>How many partitions it has.</summary>
     public int PartitionCount => Partitions.Count;
 
-    /// <summary>Messages that can be read.</summary>
-    public long MessageCount { get; }
+    /// <summary>The number of readable messages; null on Kafka, which does not count them.</summary>
+    public long? MessageCount { get; }
 
     /// <summary>The part of <see cref="DiskBytes"/> that holds readable messages.</summary>
     public long? LiveBytes { get; }

@@ -17,15 +17,18 @@ internal static class TopicText
                 Cell.Of(partition.Partition),
                 Cell.Of(partition.FirstOffset),
                 Cell.Of(partition.EndOffset),
-                Cell.Of(partition.MessageCount));
+                Cell.Of(CountOrNull(partition.MessageCount)));
         }
 
         return palette.Wrap(Summarize(topic)).Concat(table.Lines(palette));
     }
 
+    public static long? CountOrNull(long messages) => messages == TopicDescription.UnknownCount ? null : messages;
+
     private static IEnumerable<string> Summarize(TopicDescription topic)
     {
-        yield return $"topic {topic.Topic}: {topic.MessageCount} messages, kept {Retention(topic)}, "
+        string messages = CountOrNull(topic.MessageCount) is { } count ? $"{count} messages, " : "";
+        yield return $"topic {topic.Topic}: {messages}kept {Retention(topic)}, "
             + $"payloads up to {Quantity.Bytes(topic.MessageBytesMax)}, acks {topic.Acks}";
         if (topic is { LiveBytes: { } live, DiskBytes: { } disk, ReclaimableBytes: { } reclaimable })
         {
@@ -85,7 +88,7 @@ internal static class TopicsText
                 topic.Partitions.Count(each => each.Offline) is > 0 and var offline
                     ? new Cell($"{topic.Partitions.Count} ({offline} offline)", Tone.Warning)
                     : Cell.Of(topic.Partitions.Count),
-                Cell.Of(topic.MessageCount),
+                Cell.Of(TopicText.CountOrNull(topic.MessageCount)),
                 new Cell(TopicText.Retention(topic)),
                 new Cell(topic.Acks),
                 .. bytes.Take(sizes.Length).Select(Cell.OfBytes),

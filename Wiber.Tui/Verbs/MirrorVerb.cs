@@ -77,7 +77,7 @@ internal static class MirrorVerb
         };
         var weaker = new Option<bool>("--accept-weaker-target")
         {
-            Description = "With --check-cutover, accept fewer replicas, a shorter retention or narrower timestamp limits on the target.",
+            Description = "With --check-cutover, accept fewer replicas, a shorter retention, narrower timestamp limits or expiring offsets.",
         };
         var toToken = new Option<string?>("--to-token-file") { Description = "A file that contains the target's API token.", HelpName = "FILE" };
         foreach (Option option in (Option[])[from, to, toToken, topics, groups, follow, noCheck, cutover, weaker, newSource])
@@ -292,7 +292,7 @@ internal static class MirrorVerb
             _ => $"; offsets of {groups.Count} groups copied",
         };
         long left = mirror.Partitions.Sum(each => each.LeftCount);
-        string leftPart = left == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {left:N0} left");
+        string leftPart = left == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {left:N0} offsets left");
         string hiddenPart = new MirrorProgress(mirror).DescribeHidden() is { } hidden ? $", {hidden}" : "";
         context.Output.WriteLine(
             string.Create(CultureInfo.InvariantCulture, $"{copied:N0} messages copied{leftPart}{hiddenPart}{groupsPart}"));

@@ -13,7 +13,7 @@ internal static class TopicsVerb
 {
     private const string ResultNote = """
         With --json: {"topic", "partitions": [{"partition", "firstOffset", "endOffset", "messageCount"}], "messageCount",
-        "retentionMs", "retentionBytes", "retentionMessages", "messageBytesMax", "acks"}.
+        "retentionMs", "retentionBytes", "retentionMessages", "messageBytesMax", "acks"}. With --kafka, messageCount is -1.
         """;
 
     public static Verb Create(CommandRunner runner)

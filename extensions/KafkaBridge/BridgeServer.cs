@@ -44,7 +44,7 @@ internal sealed class BridgeServer : IAsyncDisposable
         _transactions = new TransactionsEndpoint(kafka);
         _fetch = new FetchEndpoint(kafka, offsets);
         _members = new MembersEndpoint(kafka);
-        _groups = new GroupsEndpoint(kafka, offsets, _members);
+        _groups = new GroupsEndpoint(kafka, offsets, _members, _fetch);
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options =>
         {

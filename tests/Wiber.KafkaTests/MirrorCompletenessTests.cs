@@ -296,7 +296,7 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
         using Confluent.Kafka.IProducer<string, string> open = await BeginTransactionAsync(clusters.ClusterA, topic, "open");
         await SendAsync(A, topic, "hidden");
 
-        await WaitForAsync($"2 hidden by open transactions in {topic}[0]");
+        await WaitForAsync($"2 offsets hidden by open transactions in {topic}[0]");
         open.CommitTransaction();
         await WaitForAsync("nothing left");
         await TestCluster.WaitUntilAsync(async () => await TextsAsync(B, topic) == "1 open hidden", "the copies");

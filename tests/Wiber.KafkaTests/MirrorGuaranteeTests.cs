@@ -47,7 +47,8 @@ public sealed class MirrorGuaranteeTests(KafkaNodes nodes) : IClassFixture<Kafka
         ClusterMirror mirror = await CopyAsync(Source, target, _topic);
         await CommitAsync(Client, partition: 0, offset: 1);
         await mirror.CopyGroupsAsync();
-        CutoverReport report = await CutoverCheck.RunAsync(Source, target, [_topic]);
+        CutoverReport idle = await CutoverCheck.RunAsync(Source, target, [_topic]);
+        CutoverReport report = await CutoverCheck.RunAsync(Source, target with { AcceptWeakerTarget = true }, [_topic]);
 
         DefaultKafka.StoredTopic copy = kafka.Topics[_topic];
         DefaultKafka.StoredTopic checkpoints = kafka.Topics[ClusterMirror.CheckpointTopic];
@@ -55,6 +56,7 @@ public sealed class MirrorGuaranteeTests(KafkaNodes nodes) : IClassFixture<Kafka
         Assert.Equal((3, "compact"), (checkpoints.Replicas, checkpoints.Configs["cleanup.policy"]));
         Assert.Equal("quorum", (await target.Client.GetTopicAsync(_topic)).Acks);
         Assert.Contains("deleteFinished", Assert.Single(mirror.Warnings), StringComparison.Ordinal);
+        Assert.Matches("offsets.retention.minutes.*start its consumers", Assert.Single(idle.Reasons));
         Assert.Empty(report.Reasons);
         Assert.Contains(report.Warnings, each => each.Contains("offsets.retention.minutes", StringComparison.Ordinal));
 
@@ -155,6 +157,25 @@ public sealed class MirrorGuaranteeTests(KafkaNodes nodes) : IClassFixture<Kafka
         await CommitAsync(client, partition: 0, offset: 1);
 
         Assert.Equal(1, (await client.GetGroupAsync(_topic)).Lag);
+    }
+
+    [Fact]
+    public async Task Transaction_markers_are_neither_lag_nor_messages()
+    {
+        using var kafka = new DefaultKafka(brokers: 3);
+        MirrorSide target = await ConnectAsync(kafka.Address);
+        await Client.CreateTopicAsync(new NewTopic { Topic = _topic, Partitions = 1 });
+        await SendAsync(Client, _topic, "1", "2");
+        await CopyAsync(Source, target, _topic);
+
+        await CommitAsync(target.Client, partition: 0, offset: 1);
+        long behind = (await target.Client.GetGroupAsync(_topic)).Lag;
+        await CommitAsync(target.Client, partition: 0, offset: 2);
+        GroupDescription finished = await target.Client.GetGroupAsync(_topic);
+        TopicDescription topic = await target.Client.GetTopicAsync(_topic);
+
+        Assert.Equal((2, 0), (behind, finished.Lag));
+        Assert.Equal((3, -1, -1), (topic.Partitions[0].EndOffset, topic.Partitions[0].MessageCount, topic.MessageCount));
     }
 
     [Fact]

@@ -22,7 +22,7 @@ public sealed record GroupDescription
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long Expired { get; init; }
 
-    /// <summary>Gets the number of unprocessed messages across all partitions.</summary>
+    /// <summary>Gets the sum of the <see cref="GroupPartition.Lag"/> of all partitions.</summary>
     public required long Lag { get; init; }
 
     /// <summary>Gets a value indicating whether the group is paused.</summary>
@@ -188,6 +188,7 @@ public sealed record GroupPartition
     public required long EndOffset { get; init; }
 
     /// <summary>Gets the number of messages between the group's position and the end of the partition.</summary>
+    /// <remarks>On Kafka, it is the number of offsets, or 0 if none of them has a message.</remarks>
     public required long Lag { get; init; }
 
     /// <summary>Gets the part of <see cref="Lag"/> that cannot be read until an open transaction ends.</summary>

@@ -29,17 +29,12 @@ internal sealed class CutoverCheck
 
     private readonly MirrorContext _context;
     private readonly CheckpointLog _log;
-    private readonly Action<string> _reportWeaker;
+    private readonly bool _acceptsWeaker;
     private readonly ConcurrentBag<string> _reasons = [];
     private readonly ConcurrentBag<(PartitionPair Pair, MirrorCheckpoint Checkpoint)> _partitions = [];
 
-    private CutoverCheck(MirrorContext context, bool acceptsWeaker)
-    {
-        (_context, _log) = (context, new CheckpointLog(context));
-        _reportWeaker = acceptsWeaker
-            ? context.Warn
-            : difference => _reasons.Add($"{difference}; change the target, or add --accept-weaker-target (-AcceptWeakerTarget)");
-    }
+    private CutoverCheck(MirrorContext context, bool acceptsWeaker) =>
+        (_context, _log, _acceptsWeaker) = (context, new CheckpointLog(context), acceptsWeaker);
 
     /// <summary>Runs the check.</summary>
     /// <param name="source">The source cluster.</param>
@@ -117,6 +112,20 @@ internal sealed class CutoverCheck
         };
     }
 
+    private void ReportWeaker(string difference) => ReportWeaker(difference, "change the target");
+
+    private void ReportWeaker(string difference, string remedies)
+    {
+        if (_acceptsWeaker)
+        {
+            _context.Warn(difference);
+        }
+        else
+        {
+            _reasons.Add($"{difference}; {remedies}, or add --accept-weaker-target (-AcceptWeakerTarget)");
+        }
+    }
+
     private async Task CheckTopicAsync(string topic, CancellationToken cancellationToken)
     {
         TopicState source = await _context.Source.FindTopicAsync(topic, cancellationToken).ConfigureAwait(false)
@@ -129,8 +138,8 @@ internal sealed class CutoverCheck
         }
 
         var settings = new MirroredTopics(_context);
-        settings.Compare(source.Description, target.Description, _reportWeaker);
-        await settings.CompareConfigsAsync(source.Description, target.Description, _reportWeaker, cancellationToken).ConfigureAwait(false);
+        settings.Compare(source.Description, target.Description, ReportWeaker);
+        await settings.CompareConfigsAsync(source.Description, target.Description, ReportWeaker, cancellationToken).ConfigureAwait(false);
         await CheckTransactionsAsync(topic, QuietTime, cancellationToken).ConfigureAwait(false);
         await MirrorContext.ForEachAsync(
             source.Description.Partitions,
@@ -207,11 +216,13 @@ internal sealed class CutoverCheck
                 _reasons.Add(difference);
             }
 
-            if (_context.Target.IsKafka && onTarget is { Members.Count: 0 })
+            // Kafka keeps the offsets of a group that has consumers, so a group that was moved as documented passes.
+            if (_context.Target.IsKafka && onTarget is { Members.Count: 0 } && group.Members.Count == 0)
             {
-                _context.Warn(
+                ReportWeaker(
                     $"group {group.Group} has no consumers on the target, where its offsets expire after offsets.retention.minutes "
-                    + "(7 days by default)");
+                    + "(7 days by default)",
+                    "start its consumers there, delete the group on the source");
             }
 
             HashSet<(string, int)> known =

@@ -17,9 +17,9 @@ internal sealed class MirrorProgress(ClusterMirror mirror)
         double perSecond = copied * 1_000.0 / Math.Max(1, Environment.TickCount64 - _start);
         string? hidden = DescribeHidden();
         string time = left == 0 ? hidden ?? "nothing left"
-            : perSecond < 1 ? string.Create(CultureInfo.InvariantCulture, $"{left:N0} left")
+            : perSecond < 1 ? string.Create(CultureInfo.InvariantCulture, $"{left:N0} offsets left")
             : string.Create(
-                CultureInfo.InvariantCulture, $"{left:N0} left, {Quantity.RoughTime((long)(left / perSecond * 1_000))}");
+                CultureInfo.InvariantCulture, $"{left:N0} offsets left, {Quantity.RoughTime((long)(left / perSecond * 1_000))}");
         return string.Create(CultureInfo.InvariantCulture, $"{copied:N0} messages copied, {perSecond:N0}/s, {time}");
     }
 
@@ -29,7 +29,7 @@ internal sealed class MirrorProgress(ClusterMirror mirror)
         MirroredPartition[] open = [.. mirror.Partitions.Where(each => each.HiddenCount > 0)];
         return open.Length == 0 ? null : string.Create(
             CultureInfo.InvariantCulture,
-            $"{open.Sum(each => each.HiddenCount):N0} hidden by open transactions in {open[0].Pair.Name}"
+            $"{open.Sum(each => each.HiddenCount):N0} offsets hidden by open transactions in {open[0].Pair.Name}"
             + $"{(open.Length > 1 ? $" and {open.Length - 1} more" : "")}");
     }
 }

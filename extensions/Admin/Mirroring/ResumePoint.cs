@@ -105,7 +105,7 @@ internal static class ResumePoint
     private static async Task<MirrorCheckpoint> AdoptAsync(
         PartitionPair pair, MirrorCheckpoint fresh, CancellationToken cancellationToken)
     {
-        if (pair.TargetRange.MessageCount == 0)
+        if (pair.TargetRange.MessageCount == 0 || pair.TargetRange.FirstOffset == pair.TargetRange.EndOffset)
         {
             return fresh;
         }

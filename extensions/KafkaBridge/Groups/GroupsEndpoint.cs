@@ -2,12 +2,13 @@ using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Kafka.Reading;
 using Wiber.Kafka.Topics;
 
 namespace Wiber.Kafka.Groups;
 
 /// <summary>Lists, describes, resets and forgets consumer groups of a Kafka cluster, and commits for those without members.</summary>
-internal sealed class GroupsEndpoint(KafkaConnection kafka, TopicOffsets offsets, MembersEndpoint members)
+internal sealed class GroupsEndpoint(KafkaConnection kafka, TopicOffsets offsets, MembersEndpoint members, FetchEndpoint reader)
 {
     /// <summary>Groups whose offsets are asked for at the same time; a request has one.</summary>
     private const int AskedAtOnce = 16;
@@ -61,19 +62,21 @@ internal sealed class GroupsEndpoint(KafkaConnection kafka, TopicOffsets offsets
                 .OrderBy(each => each.Topic, StringComparer.Ordinal).ThenBy(each => each.Partition.Value),
         ];
         Dictionary<TopicPartition, OffsetRange> ranges = await offsets.FindOnlineAsync(metadata.Topics, partitions);
-        GroupPartition[] described =
-        [
-            .. partitions.Select(each => new GroupPartition
+        GroupPartition[] described = await Task.WhenAll(partitions.Select(async each =>
+        {
+            bool isOnline = ranges.TryGetValue(each, out OffsetRange range);
+            var unread = new PartitionRange(each, Math.Max(range.First, committed.GetValueOrDefault(each)), range.End);
+            return new GroupPartition
             {
                 Topic = each.Topic,
                 Partition = each.Partition,
                 Offset = committed.TryGetValue(each, out long offset) ? offset : null,
-                Offline = !ranges.TryGetValue(each, out OffsetRange range),
+                Offline = !isOnline,
                 EndOffset = range.End,
-                Lag = Math.Max(0, range.End - Math.Max(range.First, committed.GetValueOrDefault(each))),
+                Lag = await reader.IsEmptyAsync(unread, context.RequestAborted) ? 0 : unread.Until - unread.From,
                 Member = owners.GetValueOrDefault(each),
-            }),
-        ];
+            };
+        }));
         var description = new GroupDescription
         {
             Group = group,

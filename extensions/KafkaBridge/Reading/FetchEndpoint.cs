@@ -12,6 +12,9 @@ internal sealed class FetchEndpoint : IDisposable
 {
     private const int LimitDefault = 100;
 
+    /// <summary>Enough offsets to reach a message before the markers of several transactions.</summary>
+    private const int TailOffsets = 16;
+
     private readonly TopicOffsets _offsets;
     private readonly FeedPool _feeds;
     private readonly PageReader _pages;
@@ -78,6 +81,27 @@ internal sealed class FetchEndpoint : IDisposable
         };
         PartitionRange[] ranges = [.. (await FindStartAsync(partitions, query, since)).Select(each => new PartitionRange(each.Key, each.Value))];
         await FetchAnswerWriter.WriteAsync(context, topic, await _pages.ReadAsync(ranges, limits, context.RequestAborted));
+    }
+
+    /// <summary>
+    /// Determines whether a range has only transaction markers, aborted messages and gaps. It reads the end of the range first, so that
+    /// a backlog is not downloaded.
+    /// </summary>
+    /// <returns>False also if the range cannot be read: the user may have only the right to describe the topic.</returns>
+    public async Task<bool> IsEmptyAsync(PartitionRange range, CancellationToken cancellationToken)
+    {
+        long tail = Math.Max(range.From, range.Until - TailOffsets);
+        try
+        {
+            return await HasNoMessageAsync(range with { From = tail }) && await HasNoMessageAsync(range with { Until = tail });
+        }
+        catch (Exception error) when (error is BridgeProblem or KafkaException)
+        {
+            return false;
+        }
+
+        async Task<bool> HasNoMessageAsync(PartitionRange part) => part.From >= part.Until
+            || await _pages.ReadAsync([part], new PageLimits { CountMax = 1 }, cancellationToken) is { Records.Count: 0, IsComplete: true };
     }
 
     public void Dispose() => _feeds.Dispose();

@@ -286,14 +286,14 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
                     Offline = !ranges.TryGetValue(each, out OffsetRange range),
                     FirstOffset = range.First,
                     EndOffset = range.End,
-                    MessageCount = range.End - range.First,
+                    MessageCount = TopicDescription.UnknownCount,
                 }),
         ];
         return new TopicDescription
         {
             Topic = topic.Topic,
             Partitions = partitions,
-            MessageCount = partitions.Sum(each => each.MessageCount),
+            MessageCount = TopicDescription.UnknownCount,
             RetentionMs = Math.Max(0, Number(RetentionMs) ?? 0),
             RetentionBytes = Math.Max(0, Number(RetentionBytes) ?? 0),
             MessageBytesMax = (int)(Number(MessageBytesMax) ?? MessageBatchLimits.PayloadBytesMax),

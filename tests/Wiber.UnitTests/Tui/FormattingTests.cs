@@ -283,6 +283,17 @@ public sealed class FormattingTests
             TopicsText.Of(topics.Topics, new Palette(false)));
     }
 
+    [Fact]
+    public void A_topic_of_Kafka_shows_offsets_and_no_message_count()
+    {
+        TopicDescription topic = JsonSerializer.Deserialize(
+            """{"topic":"t","partitions":[{"partition":0,"endOffset":3,"messageCount":-1}],"messageCount":-1,"acks":"leader"}""",
+            WiberJsonContext.Default.TopicDescription)!;
+
+        Assert.Matches("^t +1 +- +forever", TopicsText.Of([topic], new Palette(false)).Last());
+        Assert.Matches("(?s)^topic t: kept forever.*0 +0 +3 +-$", string.Join('\n', TopicText.Of(topic, new Palette(false))));
+    }
+
     private static Message Message(string text) => new()
     {
         Topic = "chat",
