@@ -4,7 +4,7 @@ using Wiber.Client.Consuming.Queues;
 
 namespace Wiber.Client;
 
-/// <summary>Represents a job that was started in a declared queue. It also works while the job is delayed.</summary>
+/// <summary>Represents a job that was started in a queue. It also works while the job is delayed.</summary>
 public sealed class JobHandle
 {
     /// <summary>Null for a job that a fake has recorded.</summary>

@@ -67,7 +67,7 @@ public sealed partial class WiberClient
 
     /// <summary>
     /// Cancels jobs, and returns their states afterward. A running job is <c>cancelling</c> until its worker has stopped it.
-    /// A dead job becomes cancelled, and its letter follows a declared queue's retention. Any other job that has ended keeps its state.
+    /// A dead job becomes cancelled, and its letter follows a queue's retention. Any other job that has ended keeps its state.
     /// </summary>
     /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
     public Task<IReadOnlyList<QueueJob>> CancelJobsAsync(
@@ -118,9 +118,9 @@ public sealed partial class WiberClient
     /// <exception cref="WiberApiException">A request was rejected, or the first one timed out.</exception>
     public IAsyncEnumerable<(QueueJob Job, JobOutput? Output)> ReceiveJobsAsync(
         string queue, IEnumerable<JobRange> jobs, CancellationToken cancellationToken = default) =>
-        new JobControl(this, queue, _ => { }) { RequiresQueue = true }.ReceiveAsync([.. jobs], timeout: null, cancellationToken);
+        new JobControl(this, queue, _ => { }).ReceiveAsync([.. jobs], timeout: null, cancellationToken);
 
-    /// <summary>Limits the running jobs of a queue across all workers. Creates the queue if it does not exist.</summary>
+    /// <summary>Limits the running jobs of a queue across all workers.</summary>
     /// <param name="queue">The queue name.</param>
     /// <param name="maxRunning">The limit, or 0 to remove it.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
@@ -133,24 +133,6 @@ public sealed partial class WiberClient
             Encoding.UTF8.GetBytes("{\"maxRunning\":" + maxRunning.ToString(CultureInfo.InvariantCulture) + "}"),
             WiberJsonContext.Default.GroupDescription,
             cancellationToken);
-
-    internal static bool IsUnstarted(GroupDescription group) => group is { Jobs: not null, Partitions.Count: 0, Members.Count: 0 };
-
-    /// <summary>Rejects a mistyped name, for which <see cref="LimitQueueAsync"/> would create a queue and leave the real one unlimited.</summary>
-    internal async Task<GroupDescription> LimitExistingQueueAsync(string queue, int maxRunning, CancellationToken cancellationToken)
-    {
-        try
-        {
-            await GetGroupAsync(queue, cancellationToken).ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup)
-        {
-            // This error suggests a similar queue.
-            await GetQueueAsync(queue, cancellationToken).ConfigureAwait(false);
-        }
-
-        return await LimitQueueAsync(queue, maxRunning, cancellationToken).ConfigureAwait(false);
-    }
 
     /// <summary>
     /// Lists jobs page by page, and reads a page only when the caller asks for it. The list omits the dead jobs that were published after
@@ -207,58 +189,6 @@ public sealed partial class WiberClient
         IReadOnlyList<QueueJob> jobs = await SendJobsAsync(queue, "status", [job], cancellationToken).ConfigureAwait(false);
         await FindProgressAsync(jobs, cancellationToken).ConfigureAwait(false);
         return jobs[0];
-    }
-
-    /// <summary>Waits until a queue reads a topic. Before that, it lists no jobs, however many are published.</summary>
-    /// <remarks>A declared queue reads its topic from the start, so its lack of workers is only reported.</remarks>
-    /// <exception cref="WiberApiException">The queue was deleted during the wait, or one of the topics does not exist.</exception>
-    internal async Task WaitForFirstWorkerAsync(
-        string queue, string[] topics, Action noteWaiting, Action noteNoWorker, CancellationToken cancellationToken)
-    {
-        RequireQueues();
-        bool hasExisted = false;
-        for (bool isFirst = true; ; isFirst = false)
-        {
-            try
-            {
-                if (await HasStartedAsync().ConfigureAwait(false))
-                {
-                    return;
-                }
-
-                await Task.WhenAll(topics.Select(topic => GetTopicAsync(topic, cancellationToken))).ConfigureAwait(false);
-            }
-            catch (WiberApiException error) when (error.IsTransient && !isFirst)
-            {
-                // The wait outlasts an outage.
-            }
-
-            if (isFirst)
-            {
-                noteWaiting();
-            }
-
-            await Task.Delay(TimeSpan.FromMilliseconds(QueuePollMs), Time, cancellationToken).ConfigureAwait(false);
-        }
-
-        async Task<bool> HasStartedAsync()
-        {
-            try
-            {
-                GroupDescription group = await GetGroupAsync(queue, cancellationToken).ConfigureAwait(false);
-                hasExisted = true;
-                if (group is { Jobs.Policy: not null, Members.Count: 0, Lag: > 0 })
-                {
-                    noteNoWorker();
-                }
-
-                return !IsUnstarted(group);
-            }
-            catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup && !hasExisted)
-            {
-                return false;
-            }
-        }
     }
 
     /// <summary>Sends <c>status</c>, <c>cancel</c> or <c>retry</c> for any number of jobs, and returns one state per job.</summary>
@@ -348,20 +278,10 @@ public sealed partial class WiberClient
         where T : class
     {
         RequireQueues();
-        try
-        {
-            ApiRequest request = Change(method, $"{GroupPath(queue)}/{path}", body);
-            request = wait > TimeSpan.Zero
-                ? request with { Timeout = request.Timeout + wait, AttemptTimeout = request.AttemptTimeout + wait, Wait = wait }
-                : request with { Limit = _jobLimit };
-            return Read(await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false), type);
-        }
-        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup)
-        {
-            throw new WiberApiException(error.Code, error.Status, $"queue \"{queue}\" does not exist", error)
-            {
-                MayBeStored = error.MayBeStored,
-            };
-        }
+        ApiRequest request = Change(method, $"{GroupPath(queue)}/{path}", body);
+        request = wait > TimeSpan.Zero
+            ? request with { Timeout = request.Timeout + wait, AttemptTimeout = request.AttemptTimeout + wait, Wait = wait }
+            : request with { Limit = _jobLimit };
+        return Read(await _sender.SendAsync(request, cancellationToken).ConfigureAwait(false), type);
     }
 }

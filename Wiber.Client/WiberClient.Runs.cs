@@ -16,7 +16,7 @@ public sealed partial class WiberClient
     /// without an ID is identified by its position, so a parent that runs again starts no job twice. Do not start children
     /// without IDs concurrently.
     /// </summary>
-    /// <param name="queue">The declared queue of the children.</param>
+    /// <param name="queue">The queue of the children.</param>
     /// <param name="parent">The parent as <c>QUEUE/ID</c>, or <see cref="Message.JobName"/>.</param>
     /// <param name="jobs">The children.</param>
     /// <param name="cancellationToken">The token to cancel the operation. Some jobs might still be stored.</param>
@@ -35,7 +35,7 @@ public sealed partial class WiberClient
     /// Starts a child that waits until no other job of the parent's run is unfinished, whatever their outcomes. Its handler
     /// receives the counts in <see cref="Message.Run"/>.
     /// </summary>
-    /// <param name="queue">The declared queue of the child.</param>
+    /// <param name="queue">The queue of the child.</param>
     /// <param name="parent">The parent as <c>QUEUE/ID</c>, or <see cref="Message.JobName"/>.</param>
     /// <param name="job">The child. It must not have a delay.</param>
     /// <param name="cancellationToken">The token to cancel the operation. The job might still be stored.</param>

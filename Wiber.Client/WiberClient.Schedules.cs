@@ -88,7 +88,7 @@ public sealed partial class WiberClient
     public Task RemoveScheduleAsync(string name, CancellationToken cancellationToken = default) =>
         DeleteAsync(SchedulePath(name), WiberErrorCodes.UnknownSchedule, cancellationToken);
 
-    /// <summary>Whether a declared queue has this topic and its name. A caller that may not describe the queue gets false.</summary>
+    /// <summary>Whether a queue has this topic and its name. A caller that may not describe the queue gets false.</summary>
     internal async Task<bool> IsQueueTopicAsync(string topic, CancellationToken cancellationToken)
     {
         try

@@ -20,7 +20,7 @@ internal interface IRunningJob
     /// <summary>Whether this attempt's output is stored, by the worker's option or by the queue's policy.</summary>
     public bool KeepsOutput { get; }
 
-    /// <summary>The time limit in the policy of a declared queue, or null.</summary>
+    /// <summary>The time limit in the policy of a queue, or null.</summary>
     public TimeSpan? PolicyTimeLimit { get; }
 
     /// <summary>How long an interrupted program may take to exit. It is short if another worker is about to receive the job.</summary>

@@ -127,7 +127,7 @@ public sealed class ScheduleOptions
 
     /// <summary>
     /// Gets a value indicating whether occurrences are skipped while an earlier run is unfinished. If you do not set it, they are
-    /// skipped for the topic of a declared queue, unless <see cref="Missed"/> is <see cref="MissedRuns.All"/>.
+    /// skipped for the topic of a queue, unless <see cref="Missed"/> is <see cref="MissedRuns.All"/>.
     /// </summary>
     public bool SkipIfUnfinished { get => OwnSkipIfUnfinished ?? false; init => OwnSkipIfUnfinished = value; }
 

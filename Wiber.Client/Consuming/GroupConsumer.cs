@@ -43,8 +43,7 @@ public sealed class GroupConsumer : IWiberConsumer
     {
         Group = requests.Group;
         Member = requests.Member;
-        string? warning = joined.Warning is null ? null : client.Reword(joined.Warning);
-        Warning = !joined.Paused ? warning : PauseWatch.Describe(client, Group, options.Queue) + (warning is null ? "" : $"; {warning}");
+        Warning = joined.Paused ? PauseWatch.Describe(client, Group, options.Queue) : null;
         _time = client.Time;
         _timeLimitRemedy = client.Reword(Remedies.ChangeTimeLimit);
         _timeLimit = options.TimeLimit;
@@ -70,7 +69,7 @@ public sealed class GroupConsumer : IWiberConsumer
     /// <summary>Gets the name of this member.</summary>
     public string Member { get; }
 
-    /// <summary>The <see cref="GroupAssignment.Warning"/> of the join, and a notice if the group was paused then.</summary>
+    /// <summary>A notice if the group was paused at the join, or null.</summary>
     internal string? Warning { get; }
 
     /// <summary>Gets the partitions currently assigned to this consumer. A queue worker has none.</summary>
@@ -120,11 +119,6 @@ public sealed class GroupConsumer : IWiberConsumer
         var requests = new MemberRequests(client, group, options);
         GroupAssignment joined = await client.WaitForClusterAsync(
             () => requests.JoinAsync(cancellationToken), cancellationToken).ConfigureAwait(false);
-        if (joined.Policy is not null && !options.Topics.Contains(group))
-        {
-            joined = joined with { Warning = await FindTopicWarningAsync(client, group, options, cancellationToken).ConfigureAwait(false) };
-        }
-
         var consumer = new GroupConsumer(client, options, requests, joined);
         consumer._keeper.Take(joined, consumer._stop.Token);
         try
@@ -142,12 +136,12 @@ public sealed class GroupConsumer : IWiberConsumer
         return consumer;
     }
 
-    /// <summary>Joins a declared queue as a worker, which follows the queue's policy.</summary>
+    /// <summary>Joins a queue as a worker, which follows the queue's policy.</summary>
     /// <param name="client">The client.</param>
     /// <param name="queue">The queue name.</param>
     /// <param name="configure">Changes the worker's options, as in <c>options => options with { Parallel = 4 }</c>.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
-    /// <exception cref="WiberApiException">No such queue is declared; or see <see cref="JoinAsync"/>.</exception>
+    /// <exception cref="WiberApiException">The queue does not exist; or see <see cref="JoinAsync"/>.</exception>
     public static async Task<GroupConsumer> JoinQueueAsync(
         WiberClient client,
         string queue,
@@ -155,10 +149,9 @@ public sealed class GroupConsumer : IWiberConsumer
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
-        QueueDescription declared = await client.WaitForQueueAsync(queue, cancellationToken).ConfigureAwait(false);
-
-        // If the queue is deleted just before the join, the worker must not run the finished jobs again.
-        var options = new GroupConsumerOptions { Topics = [declared.Topic], Queue = true, Start = FetchStart.Latest };
+        QueueDescription found = await client
+            .WaitForClusterAsync(() => client.GetQueueAsync(queue, cancellationToken), cancellationToken).ConfigureAwait(false);
+        var options = new GroupConsumerOptions { Topics = [found.Topic, .. found.OtherTopics ?? []], Queue = true };
         return await JoinAsync(client, queue, configure?.Invoke(options) ?? options, cancellationToken).ConfigureAwait(false);
     }
 
@@ -180,24 +173,6 @@ public sealed class GroupConsumer : IWiberConsumer
 
     /// <inheritdoc cref="OffsetCommitter.FindOwner"/>
     internal OwnedPartition? FindOwner(Message message) => _committer.FindOwner(message);
-
-    /// <summary>A node accepts another topic than that of a declared queue if the queue already reads it, or if the node is older.</summary>
-    private static async Task<string?> FindTopicWarningAsync(
-        WiberClient client, string queue, GroupConsumerOptions options, CancellationToken cancellationToken)
-    {
-        try
-        {
-            string topic = (await client.GetQueueAsync(queue, cancellationToken).ConfigureAwait(false)).Topic;
-            return options.Topics.Contains(topic)
-                ? null
-                : $"this worker runs none of the jobs that are started in queue {queue}, because it does not read its topic {topic}";
-        }
-        catch (Exception error) when (error is WiberApiException or OperationCanceledException)
-        {
-            // The worker has joined, so a missing warning does not stop it, and after a cancellation it must leave.
-            return null;
-        }
-    }
 
     private async IAsyncEnumerable<Message> DeliverAsync(bool isForHandler, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -427,8 +402,9 @@ public sealed record GroupConsumerOptions
     public required IReadOnlyList<string> Topics { get; init; }
 
     /// <summary>
-    /// Gets a value indicating whether the group is a queue. Its members lease and acknowledge single messages, so any number of
-    /// them can share a partition. Messages with the same key run one at a time, in order, and others in any order. A leased
+    /// Gets a value indicating whether the group is a queue, which must exist; see <see cref="GroupConsumer.JoinQueueAsync"/>.
+    /// Its members lease and acknowledge single messages, so any number of them can share a partition.
+    /// Messages with the same key run one at a time, in order, and others in any order. A leased
     /// message stays with its worker until it has a result or the session expires, which cancels the handler's token.
     /// </summary>
     public bool Queue { get; init; }
@@ -436,7 +412,7 @@ public sealed record GroupConsumerOptions
     /// <summary>
     /// Gets a value indicating whether a queue worker records each job's last attempt with its output, whatever the outcome. The record
     /// is stored with the job's acknowledgement. See <see cref="Message.WriteOutput"/> and <see cref="QueueJob.LastAttempt"/>.
-    /// Null follows the policy of a declared queue, and otherwise keeps nothing.
+    /// Null follows the queue's policy.
     /// </summary>
     public bool? KeepOutput { get; init; }
 
@@ -457,7 +433,7 @@ public sealed record GroupConsumerOptions
     /// <summary>
     /// Gets where to start in a partition without a committed offset: earliest or latest. The start position is included in the
     /// next commit, so a later owner of the partition resumes there. Partitions and topics created after the group are read
-    /// from their first message.
+    /// from their first message. A queue has offsets from its declaration on.
     /// </summary>
     public FetchStart Start { get; init; } = FetchStart.Earliest;
 
@@ -472,7 +448,7 @@ public sealed record GroupConsumerOptions
     /// <summary>
     /// Gets how long the handler of <see cref="GroupConsumer.HandleAsync"/> may take for one attempt, or null for no limit. At the
     /// limit, the handler's token is canceled, and the attempt fails when the handler throws. The consumer waits for a handler that
-    /// ignores its token, so that a message never runs twice at once. In a declared queue, null follows the policy, and
+    /// ignores its token, so that a message never runs twice at once. In a queue, null follows the policy, and
     /// <see cref="Timeout.InfiniteTimeSpan"/> removes its limit.
     /// </summary>
     public TimeSpan? TimeLimit { get; init; }
@@ -508,7 +484,7 @@ public sealed record GroupConsumerOptions
     internal bool BeforeCommitAwaitsProcessing { get; init; }
 
     /// <summary>
-    /// Gets the retry and dead-letter policy, or null to follow a declared queue's policy, and otherwise to retry indefinitely. See
+    /// Gets the retry and dead-letter policy, or null to follow a queue's policy, and otherwise to retry indefinitely. See
     /// <see cref="GroupConsumer.HandleAsync"/> and <see cref="GroupConsumer.FailAsync"/>.
     /// </summary>
     public RetryOptions? Retry { get; init; }

@@ -28,7 +28,6 @@ internal sealed class MembershipKeeper(
 
     private volatile GroupAssignment _assignment = joined;
     private volatile bool _mustJoin;
-    private bool _isDeclared;
     private long _lastBeat = requests.Time.GetTimestamp();
 
     /// <summary>Begins with partitions that are new, and ends with those that are gone.</summary>
@@ -43,7 +42,6 @@ internal sealed class MembershipKeeper(
         }
 
         _assignment = assignment;
-        _isDeclared |= assignment.Policy is not null;
         queue?.Update(assignment);
         foreach (OwnedPartition begun in partitions.Take(assignment, stopping))
         {
@@ -94,8 +92,7 @@ internal sealed class MembershipKeeper(
                 if (_mustJoin)
                 {
                     // The generation of a recreated cluster is not comparable with the previous one.
-                    _assignment = await (_isDeclared ? requests.RejoinDeclaredAsync(stopping) : requests.JoinAsync(stopping))
-                        .ConfigureAwait(false);
+                    _assignment = await requests.RejoinAsync(stopping).ConfigureAwait(false);
                     Take(_assignment, stopping);
                     _mustJoin = false;
                 }
@@ -248,7 +245,6 @@ internal sealed class MemberRequests(WiberClient client, string group, GroupCons
             SessionTimeoutMs = (int)options.SessionTimeout.TotalMilliseconds,
             Client = options.Client ?? $"{Environment.MachineName}/{Environment.ProcessId}",
             Queue = options.Queue,
-            From = options.Queue && options.Start == FetchStart.Latest ? "latest" : null,
         };
         using var grace = new LinkedTimeout(Time, CancellationToken.None);
         using CancellationTokenRegistration cancelled = cancellationToken.Register(() => grace.Restart(RequestLimits.WaitMax));
@@ -262,23 +258,19 @@ internal sealed class MemberRequests(WiberClient client, string group, GroupCons
         }
     }
 
-    /// <summary>Joins only while the queue is declared, because a join creates a missing queue without a policy.</summary>
+    /// <summary>Joins after the session has ended. The queue existed before, so a missing one was deleted.</summary>
     /// <exception cref="WiberApiException">The queue was deleted, or see <see cref="JoinAsync"/>.</exception>
-    public async Task<GroupAssignment> RejoinDeclaredAsync(CancellationToken cancellationToken)
+    public async Task<GroupAssignment> RejoinAsync(CancellationToken cancellationToken)
     {
         try
         {
-            await client.GetQueueAsync(Group, cancellationToken).ConfigureAwait(false);
+            return await JoinAsync(cancellationToken).ConfigureAwait(false);
         }
-        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup)
+        catch (WiberApiException error) when (options.Queue && error.Code == WiberErrorCodes.UnknownGroup)
         {
-            throw Deleted();
+            string detail = $"queue \"{Group}\" was deleted; {Remedies.Declare(Group, options.Topics[0])}, and start the worker again";
+            throw new WiberApiException(WiberErrorCodes.QueueDeleted, null, client.Reword(detail));
         }
-
-        GroupAssignment joined = await JoinAsync(cancellationToken).ConfigureAwait(false);
-        return joined.Policy is null ? throw Deleted() : joined;
-
-        WiberApiException Deleted() => new(WiberErrorCodes.QueueDeleted, null, client.Reword(GroupErrors.DescribeDeletion(Group)));
     }
 
     /// <exception cref="WiberApiException">Refused, or no node answered in time.</exception>
@@ -330,9 +322,6 @@ internal static class GroupErrors
     /// heartbeat can tell that another consumer has taken the name.
     /// </summary>
     public static bool IsOfEndedSession(WiberApiException error) => IsGivenUp(error) || error.Code == WiberErrorCodes.MemberReplaced;
-
-    public static string DescribeDeletion(string queue) =>
-        $"queue \"{queue}\" was deleted; {Remedies.DeclareQueue}, and start the worker again";
 
     /// <summary>A node that is behind may not know what the group's assignment knows already.</summary>
     public static bool IsNotThereYet(WiberApiException error) =>

@@ -5,7 +5,7 @@ namespace Wiber.Client.Consuming;
 
 /// <summary>
 /// Specifies how failed messages are retried. To preserve order, a partition pauses while one of its messages waits for a
-/// retry; with <see cref="GroupConsumerOptions.Parallel"/>, only messages with the same key wait. In a declared queue, the
+/// retry; with <see cref="GroupConsumerOptions.Parallel"/>, only messages with the same key wait. In a queue, the
 /// properties that you do not set follow its policy.
 /// </summary>
 public sealed record RetryOptions

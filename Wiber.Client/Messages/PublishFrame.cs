@@ -21,7 +21,7 @@ namespace Wiber.Client.Messages;
 /// The client chooses the request numbers. Responses carry them back and can arrive in any order.
 /// If the upgrade response has the header <c>Wiber-Trace</c>, a request may add 2 to byte 9. Its batch then follows a u16 length
 /// and a W3C trace context in ASCII: the 55 characters of <c>traceparent</c>, and then <c>tracestate</c>.
-/// If it has <c>Wiber-Jobs</c>, a request may add 4. The node then stores the message only if its topic is a declared queue.
+/// If it has <c>Wiber-Jobs</c>, a request may add 4. The node then stores the message only if its topic is a queue.
 /// </summary>
 internal static class PublishFrame
 {
@@ -224,7 +224,7 @@ internal readonly record struct PublishFrameRequest(uint Number, Acks? Acks, boo
     /// <summary>The caller's trace context, or null.</summary>
     internal string? Trace { get; init; }
 
-    /// <summary>Whether the batch's topic must be a declared queue.</summary>
+    /// <summary>Whether the batch's topic must be a queue.</summary>
     internal bool IsJob { get; init; }
 }
 

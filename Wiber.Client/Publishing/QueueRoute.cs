@@ -1,6 +1,6 @@
 namespace Wiber.Client.Publishing;
 
-/// <summary>Directs one publish to a declared queue instead of a topic, so that the node checks the declaration.</summary>
+/// <summary>Directs one publish to a queue instead of a topic, so that the node checks the declaration.</summary>
 internal sealed class QueueRoute(string pathAndQuery, bool hasParent)
 {
     /// <summary>Only JSON can carry children.</summary>

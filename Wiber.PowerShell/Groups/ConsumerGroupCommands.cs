@@ -17,7 +17,7 @@ namespace Wiber.PowerShell.Groups;
 /// groups, whose Kind is not Queue.
 ///
 /// A queue's Status is Paused, Failing (a job is dead or keeps failing), Idle, Unattended (jobs but no worker) or Active. Waiting
-/// is the sum of WaitingNow and Postponed. A declared queue also has a Policy.
+/// is the sum of WaitingNow and Postponed. A queue also has a Policy.
 ///
 /// A name that does not exist causes an error. A wildcard pattern that matches nothing does not.
 /// </remarks>
@@ -144,7 +144,7 @@ public sealed class RemoveWiberConsumerGroupCommand : ClusterCommand
 /// The group must have no members. Moving the offsets back redelivers messages, and moving them forward skips messages. The cmdlet returns
 /// when the change is committed.
 ///
-/// In a queue, the jobs from the new position on run again, except delayed and cancelled ones. A declared queue skips jobs only with
+/// In a queue, the jobs from the new position on run again, except delayed and cancelled ones. A queue skips jobs only with
 /// -To Latest, and rejects another position after an unfinished job. A warning reports the jobs that were skipped or kept.
 /// </remarks>
 /// <example>
@@ -217,6 +217,12 @@ public sealed class ResetWiberConsumerGroupCommand : ClusterCommand
             $"{Display.NounOf(this)} {Group} in topic {topic} to {place}, cluster of {connection.ConfigOrAddresses}", "Reset"))
         {
             return;
+        }
+
+        if (Display.IsForQueues(this))
+        {
+            // The reset of a mistyped name would create a consumer group.
+            Await(token => connection.Client.GetQueueAsync(Group, token));
         }
 
         long offset = 0;

@@ -8,9 +8,9 @@ namespace Wiber.PowerShell.Groups;
 
 /// <summary>Declares a job queue, and returns its policy.</summary>
 /// <remarks>
-/// The queue has a topic of the same name, and the cluster stores its policy. Declaring it again changes nothing, and fails
-/// for another policy, unless you specify -Force. To change single values, use Set-WiberQueue. Add workers with Register-WiberHandler, and jobs with
-/// Start-WiberJob.
+/// The queue has a topic of the same name, or that of -Topic, and the cluster stores its policy. Declaring it again changes nothing, and
+/// fails for another policy, unless you specify -Force. To change single values, use Set-WiberQueue. Add workers with
+/// Register-WiberHandler, and jobs with Start-WiberJob.
 /// </remarks>
 /// <example>
 /// <code>New-WiberQueue reports</code>
@@ -32,6 +32,13 @@ public sealed class NewWiberQueueCommand : QueuePolicyCommand
     [NoScriptBlock]
     public string Queue { get; set; } = "";
 
+    /// <summary>Specifies the topic of the jobs. Each queue on a topic runs all of its messages. Default: the name of the queue.</summary>
+    [Parameter]
+    [ArgumentCompleter(typeof(TopicCompleter))]
+    [ValidateNotNullOrEmpty]
+    [NoScriptBlock]
+    public string? Topic { get; set; }
+
     /// <summary>
     /// Runs the messages that the topic already has as jobs. With -RunExisting:$false, they are kept, and do not run. If the topic has
     /// messages, you must specify one of the two.
@@ -51,7 +58,7 @@ public sealed class NewWiberQueueCommand : QueuePolicyCommand
         ClusterConnection connection = Connect();
         if (ShouldProcess($"queue {Queue}, cluster of {connection.ConfigOrAddresses}", Force ? "Create or replace" : "Create"))
         {
-            QueuePolicy policy = Policy with { MaxRunning = IsSpecified(nameof(MaxRunning)) ? MaxRunning : null };
+            QueuePolicy policy = Policy with { Topic = Topic };
             bool? runExisting = IsSpecified(nameof(RunExisting)) ? RunExisting.IsPresent : null;
             QueueDescription queue = Apply(token => connection.Client.DeclareQueueAsync(Queue, policy, runExisting, Force, token));
             WriteObject(new WiberQueuePolicy(queue.Queue, queue.Policy, connection.ConfigOrAddresses));

@@ -7,7 +7,7 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Groups;
 
-/// <summary>The base class of the cmdlets that specify the policy of a declared queue.</summary>
+/// <summary>The base class of the cmdlets that specify the policy of a queue.</summary>
 public abstract class QueuePolicyCommand : ClusterCommand
 {
     /// <summary>Specifies the number of attempts before a job is dead, or 0 for no limit. A new policy has 10.</summary>
@@ -78,7 +78,7 @@ public abstract class QueuePolicyCommand : ClusterCommand
     [ArgumentCompleter(typeof(WaitCompleter))]
     public object? StartWithin { get; set; }
 
-    /// <summary>The values that the user specified, other than the running limit.</summary>
+    /// <summary>The values that the user specified.</summary>
     private protected QueuePolicy Policy { get; private set; } = new();
 
     internal override void Begin()
@@ -92,6 +92,7 @@ public abstract class QueuePolicyCommand : ClusterCommand
             TimeLimitMs = ToMilliseconds(TimeLimit),
             RetentionMs = ToMilliseconds(Retention),
             KeepOutput = IsSpecified(nameof(KeepOutput)) ? KeepOutput.IsPresent : null,
+            MaxRunning = IsSpecified(nameof(MaxRunning)) ? MaxRunning : null,
             RateLimit = RateLimit is null || JobRate.TryParse(RateLimit, out _) ? RateLimit : throw CommandException.InvalidArgument(
                 $"invalid -RateLimit {RateLimit}: {JobRate.Expected}", "Specify a number, a slash and a period.", RateLimit),
             StartWithinMs = ToMilliseconds(StartWithin),

@@ -6,11 +6,10 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Groups;
 
-/// <summary>Changes the policy of queues, or limits their running jobs across all workers.</summary>
+/// <summary>Changes the policy of queues.</summary>
 /// <remarks>
-/// Running workers follow the new policy, and the values that you omit stay. A queue without a policy gets one; see New-WiberQueue.
-///
-/// With only -MaxRunning, the cmdlet sets no policy. Jobs that are already running finish.
+/// Running workers follow the new policy, and the values that you omit stay. Jobs that are already running finish.
+/// A queue that an earlier release created without a policy gets the default one with these changes; see New-WiberQueue.
 /// </remarks>
 /// <example>
 /// <code>New-WiberQueue thumbnails
@@ -58,23 +57,15 @@ public sealed class SetWiberConsumerGroupCommand : QueuePolicyCommand
 
     private void Change(ClusterConnection connection, string name)
     {
-        bool setsLimit = IsSpecified(nameof(MaxRunning));
-        bool setsPolicy = !setsLimit || Policy != new QueuePolicy();
-        string operation = setsLimit ? $"Set {(setsPolicy ? "policy, and " : "")}MaxRunning to {MaxRunning}" : "Set policy";
-        if (!ShouldProcess($"queue {name}, cluster of {connection.ConfigOrAddresses}", operation))
+        if (!ShouldProcess($"queue {name}, cluster of {connection.ConfigOrAddresses}", "Set policy"))
         {
             return;
         }
 
-        if (setsPolicy)
-        {
-            Apply(token => connection.Client.AlterQueueAsync(name, Policy, token));
-        }
-
-        GroupDescription? group = setsLimit ? Await(token => connection.Client.LimitExistingQueueAsync(name, MaxRunning, token)) : null;
+        Apply(token => connection.Client.AlterQueueAsync(name, Policy, token));
         if (PassThru)
         {
-            group ??= Await(token => connection.Client.GetGroupAsync(name, token));
+            GroupDescription group = Await(token => connection.Client.GetGroupAsync(name, token));
             WriteObject(new WiberConsumerGroup(group, connection.ConfigOrAddresses).ToOutput(this));
         }
     }

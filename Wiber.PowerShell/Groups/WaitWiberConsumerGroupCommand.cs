@@ -21,8 +21,9 @@ namespace Wiber.PowerShell.Groups;
 /// </remarks>
 /// <example>
 /// <code>
-/// Register-WiberHandler orders { $_.Payload } -Queue labeling | Wait-WiberConsumerGroup -Timeout 2m
-/// Unregister-WiberHandler orders
+/// New-WiberQueue labeling -Topic orders -RunExisting
+/// Register-WiberHandler labeling { $_.Payload } | Wait-WiberConsumerGroup -Timeout 2m
+/// Unregister-WiberHandler labeling
 /// </code>
 /// Runs a handler until its queue is empty.
 /// </example>

@@ -74,7 +74,7 @@ public sealed class WiberConsumerGroup
     /// <summary>When a queue's last waiting job can start if the rate limit is holding the jobs, or null.</summary>
     public DateTimeOffset? RateLimitedUntil => _group.Jobs?.RateLimitedUntil;
 
-    /// <summary>The policy of a declared queue, or null.</summary>
+    /// <summary>The policy of a queue, or null.</summary>
     public WiberQueuePolicy? Policy => _group.Jobs?.Policy is { } policy ? new(Group, policy, Config) : null;
 
     /// <summary>Whether a queue has a dead job, or a job that keeps failing.</summary>

@@ -3,7 +3,7 @@ using Wiber.Client.Text;
 
 namespace Wiber.PowerShell.Groups;
 
-/// <summary>The policy of a declared queue. A worker's own parameter overrides it.</summary>
+/// <summary>The policy of a queue. A worker's own parameter overrides it.</summary>
 public sealed class WiberQueuePolicy
 {
     private readonly QueuePolicy _policy;

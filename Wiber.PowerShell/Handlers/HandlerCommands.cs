@@ -31,7 +31,7 @@ namespace Wiber.PowerShell.Handlers;
 [OutputType(typeof(WiberHandler))]
 public sealed class GetWiberHandlerCommand : WiberCommand
 {
-    /// <summary>Specifies the topics or declared queues whose handlers to get. Wildcards are permitted. Default: all topics.</summary>
+    /// <summary>Specifies the topics or queues whose handlers to get. Wildcards are permitted. Default: all topics.</summary>
     [Parameter(Position = 0, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNullOrEmpty]
@@ -69,7 +69,7 @@ public sealed class UnregisterWiberHandlerCommand : WiberCommand
 
     private readonly List<IHandlerRun> _chosen = [];
 
-    /// <summary>Specifies the topics or declared queues whose handlers to stop. Wildcards are permitted.</summary>
+    /// <summary>Specifies the topics or queues whose handlers to stop. Wildcards are permitted.</summary>
     [Parameter(Mandatory = true, Position = 0, ParameterSetName = ByTopic)]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]

@@ -18,7 +18,7 @@ namespace Wiber.PowerShell.Handlers;
 /// <summary>Registers a background handler for the jobs of a queue, the messages of a topic, or the cluster's problems.</summary>
 /// <remarks>
 /// With only a name, the handler is a worker of the queue that New-WiberQueue has declared, and payloads that were sent as objects
-/// arrive as objects. In a declared queue, the parameters that you omit follow the queue's policy instead of their defaults.
+/// arrive as objects. In a queue, the parameters that you omit follow the queue's policy instead of their defaults.
 ///
 /// The script block runs once for each message, which is available as $_. It runs in a separate runspace, with this module imported and in
 /// the current directory. Use $using:name to access variables of the session, and $PSScriptRoot for the folder of the script that
@@ -30,7 +30,7 @@ namespace Wiber.PowerShell.Handlers;
 /// statement, or use ||. A failed message is retried after a backoff, which blocks its partition.
 /// With -Attempts, a message that fails that many times is moved to the dead-letter topic. See Get-WiberDeadLetter.
 ///
-/// With -Group, each partition is assigned to one handler. With -Queue, any number of handlers share the messages, even of one
+/// With -Group, each partition is assigned to one handler. In a queue, any number of handlers share the messages, even of one
 /// partition; only messages with the same key keep their order, and a failed message blocks only its key. $_.Attempt is the number
 /// of the attempt. In a queue, call $_.Postpone('5m') and return to run the job again later without using an attempt, or
 /// $_.FailPermanently('reason') to dead-letter it without further attempts. See Get-WiberJob.
@@ -47,7 +47,7 @@ namespace Wiber.PowerShell.Handlers;
 /// <example>
 /// <code>New-WiberQueue reports
 /// Register-WiberHandler reports { "Report for $($_.Payload.Customer)" } -Parallel 4</code>
-/// Runs up to four jobs of a declared queue at a time.
+/// Runs up to four jobs of a queue at a time.
 /// </example>
 /// <example>
 /// <code>Register-WiberHandler orders { $_.Payload | Add-Content orders.txt } -Group billing</code>
@@ -62,8 +62,9 @@ namespace Wiber.PowerShell.Handlers;
 /// Processes up to eight JSON orders at a time. Orders with the same key run in order.
 /// </example>
 /// <example>
-/// <code>Register-WiberHandler orders { $_.Payload | Add-Content packed.txt } -Queue packing -Attempts 3</code>
-/// Adds a worker to a queue. Run it in several sessions or on several machines to share the jobs.
+/// <code>New-WiberQueue wrapping -Topic orders -RunExisting
+/// Register-WiberHandler wrapping { $_.Payload | Add-Content wrapped.txt } -Attempts 3</code>
+/// Runs a job for each message of a topic. Register it in several sessions or on several machines to share the jobs.
 /// </example>
 /// <example>
 /// <code>New-WiberQueue imports
@@ -84,7 +85,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
     private ForegroundWorker? _foreground;
 
-    /// <summary>Specifies the declared queue, or with -Group or -Queue the topic to consume.</summary>
+    /// <summary>Specifies the queue, or with -Group the topic to consume.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true, ParameterSetName = nameof(Queue))]
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true, ParameterSetName = nameof(Group))]
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true, ParameterSetName = QueueFile)]
@@ -159,10 +160,10 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [NoScriptBlock]
     public string Group { get; set; } = "";
 
-    /// <summary>Specifies the queue that the handler joins. Its workers share the messages, even of one partition.</summary>
-    [Parameter(ParameterSetName = nameof(Queue))]
-    [Parameter(ParameterSetName = QueueFile)]
-    [ArgumentCompleter(typeof(GroupCompleter))]
+    /// <summary>Is rejected with a remedy, because the scripts of installed worker services can still have it.</summary>
+    [Parameter(ParameterSetName = nameof(Queue), DontShow = true)]
+    [Parameter(ParameterSetName = QueueFile, DontShow = true)]
+    [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
     public string? Queue { get; set; }
@@ -221,7 +222,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
     /// <summary>
     /// Specifies how long one attempt may take, in seconds or as a duration such as 90s or 5m. At the limit, the script block and the
-    /// programs that it runs are stopped, and the attempt fails. 0 removes a declared queue's limit. Default: no limit, or
+    /// programs that it runs are stopped, and the attempt fails. 0 removes a queue's limit. Default: no limit, or
     /// 1m with -Problem.
     /// </summary>
     [Parameter]
@@ -304,13 +305,11 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [Parameter]
     public SwitchParameter Wait { get; set; }
 
-    private bool IsQueue => Group.Length == 0;
-
-    private bool IsDeclared => Problem is null && IsQueue && Queue is null;
+    private bool IsQueue => Problem is null && Group.Length == 0;
 
     private bool IsIsolated => Isolated || (FilePath is not null && !InProcess && !IsSpecified(nameof(Isolated)));
 
-    private string GroupName => IsQueue ? Queue ?? Topic : Group;
+    private string GroupName => IsQueue ? Topic : Group;
 
     private string Consumers => $"{(IsQueue ? "queue" : "group")} {GroupName}";
 
@@ -320,8 +319,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
     internal override bool EndsScript(Failure failure) => Wait || failure.Id == HandlerScript.InitializationFailed.Id;
 
-    internal override string SuggestRemedy(Failure failure) => IsDeclared && failure.Category == ErrorCategory.ObjectNotFound
-        ? " (to consume a topic, add -Group or -Queue)"
+    internal override string SuggestRemedy(Failure failure) => IsQueue && failure.Category == ErrorCategory.ObjectNotFound
+        ? " (to consume a topic, add -Group)"
         : base.SuggestRemedy(failure);
 
     internal override void End() => _foreground?.Run(StopToken);
@@ -341,14 +340,18 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
         if (Queue is not null)
         {
-            ConsumerRules.RequireQueueStart((FetchStart)From);
-        }
-        else if (IsDeclared && IsSpecified(nameof(From)))
-        {
-            throw CommandException.InvalidArgument("-From requires -Group or -Queue", "Use Reset-WiberQueue to move a declared queue.");
+            throw CommandException.InvalidArgument(
+                $"a worker names only its queue, as in Register-WiberHandler {Queue} {{ ... }}; if the queue is new, "
+                + Remedies.Declare(Queue, Topic),
+                "Remove -Queue, and specify the queue instead of the topic.");
         }
 
-        string subject = Problem is not null ? "problems" : IsDeclared ? Consumers : $"topic {Topic} for {Consumers}";
+        if (IsQueue && IsSpecified(nameof(From)))
+        {
+            throw CommandException.InvalidArgument("-From requires -Group", "Use Reset-WiberQueue to move a queue.");
+        }
+
+        string subject = Problem is not null ? "problems" : IsQueue ? Consumers : $"topic {Topic} for {Consumers}";
         if (!ShouldProcess($"{subject}, cluster of {connection.ConfigOrAddresses}", "Register handler"))
         {
             return false;
@@ -431,8 +434,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
             }
 
             var settings = new HandlerSettings(IsQueue, Parallel, (TimeSpan)ShutdownGrace, AsJson);
-            GroupConsumer consumer = Await(token => IsDeclared
-                ? GroupConsumer.JoinQueueAsync(client, Topic, queue => options = options with { Topics = queue.Topics, Start = queue.Start }, token)
+            GroupConsumer consumer = Await(token => IsQueue
+                ? GroupConsumer.JoinQueueAsync(client, Topic, queue => options = options with { Topics = queue.Topics }, token)
                 : GroupConsumer.JoinAsync(client, GroupName, options, token));
             return HandlerList.Add(
                 id => new HandlerRun(id, options.Topics[0], Target, client, consumer, script, failures, settings) { Name = Topic, Idle = idle },
@@ -470,7 +473,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
 
         // With -Member, the user has named a second worker on purpose.
         if (Member is null
-            && HandlerList.FindMembers(GroupName).FirstOrDefault(each => each.Consumes(Target, IsDeclared ? null : Topic)) is { } earlier)
+            && HandlerList.FindMembers(GroupName).FirstOrDefault(each => each.Consumes(Target, IsQueue ? null : Topic)) is { } earlier)
         {
             throw CommandException.InvalidArgument(
                 $"handler {earlier.Id} of this session still runs its own code for {Consumers}; to replace it, first run "

@@ -327,13 +327,6 @@ public sealed class GetWiberJobCommand : ClusterCommand
         {
             Write(connection, named);
         }
-
-        // In a pipeline to Wait-WiberJob, the empty list would look like finished work.
-        if (_count == before && Queue?.Contains(queue) == true
-            && WiberClient.IsUnstarted(Await(token => connection.Client.GetGroupAsync(queue, token))))
-        {
-            WriteWarning($"Queue {queue} lists no jobs until its first worker starts. To wait for them, use Wait-WiberJob -All.");
-        }
     }
 
     private IEnumerable<QueueJob> Find(ClusterConnection connection, string queue)

@@ -15,7 +15,7 @@ namespace Wiber.PowerShell.Jobs;
 
 /// <summary>Gets the output of each job's last attempt.</summary>
 /// <remarks>
-/// A declared queue keeps output by default. In other queues, the worker must run with -KeepOutput.
+/// A queue keeps output by default; see New-WiberQueue -KeepOutput.
 ///
 /// As with Receive-Job, objects are deserialized copies without methods, and warnings, errors
 /// and host messages are written to their streams. The output of a program is returned as lines, and the result of a
@@ -26,8 +26,9 @@ namespace Wiber.PowerShell.Jobs;
 /// Exception.InnerException.ErrorRecord.
 /// </remarks>
 /// <example>
-/// <code>Register-WiberHandler paths { Get-Item $_.Payload } -Queue inspect -KeepOutput
-/// Send-WiberMessage paths . -PassThru | Receive-WiberJob inspect -Wait</code>
+/// <code>New-WiberQueue inspect
+/// Register-WiberHandler inspect { Get-Item $_.Payload }
+/// Start-WiberJob inspect . | Receive-WiberJob -Wait</code>
 /// Runs a job on a worker, and returns its objects.
 /// </example>
 /// <example>

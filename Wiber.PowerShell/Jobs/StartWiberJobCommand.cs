@@ -14,7 +14,7 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Jobs;
 
-/// <summary>Starts a job in a declared queue for each input object, and returns the jobs.</summary>
+/// <summary>Starts a job in a queue for each input object, and returns the jobs.</summary>
 /// <remarks>
 /// The whole object is the payload, whatever its properties are called. The handler receives objects, hashtables, numbers and
 /// dates as such, and text as text. Blank lines and empty rows in the pipeline start no job. Pipeline input is sent in batches,

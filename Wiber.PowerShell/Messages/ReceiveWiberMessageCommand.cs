@@ -60,7 +60,8 @@ namespace Wiber.PowerShell.Messages;
 /// Collects the messages, and commits each one after it is processed.
 /// </example>
 /// <example>
-/// <code>Receive-WiberMessage orders -Queue packing -ManualCommit | ForEach-Object -Parallel { $_.Payload; $_.Commit() }</code>
+/// <code>New-WiberQueue packing -Topic orders -RunExisting
+/// Receive-WiberMessage orders -Queue packing -ManualCommit | ForEach-Object -Parallel { $_.Payload; $_.Commit() }</code>
 /// Processes the jobs of a queue in parallel, and acknowledges each one when it is done.
 /// </example>
 [Cmdlet(
@@ -139,7 +140,10 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     [NoScriptBlock]
     public string? Group { get; set; }
 
-    /// <summary>Specifies the queue to join. Any number of workers share its messages, even of one partition.</summary>
+    /// <summary>
+    /// Specifies the queue to join, which New-WiberQueue has declared on the topic. Any number of workers share its messages, even of
+    /// one partition.
+    /// </summary>
     [Parameter(Mandatory = true, ParameterSetName = InQueue)]
     [ArgumentCompleter(typeof(GroupCompleter))]
     [ValidateNotNullOrEmpty]
@@ -204,9 +208,9 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         }
 
         RequireNoFilter();
-        if (Queue is not null)
+        if (Queue is not null && From is not null)
         {
-            ConsumerRules.RequireQueueStart((FetchStart?)From ?? FetchStart.Earliest);
+            throw CommandException.InvalidArgument("-From does not apply to a queue", "Use Reset-WiberQueue to move a queue.", From);
         }
 
         if (!Wait)
@@ -309,6 +313,11 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     private void Preview(string group)
     {
         ClusterConnection connection = ConnectToLeader();
+        if (Queue is not null)
+        {
+            Await(token => connection.Client.GetQueueAsync(Queue, token));
+        }
+
         var preview = new GroupPreview(connection.Client, group, Topic, Warn);
         Action? commit = ManualCommit ? () => { } : null;
         Write(

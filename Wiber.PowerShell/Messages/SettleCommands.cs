@@ -12,7 +12,8 @@ namespace Wiber.PowerShell.Messages;
 /// advances to the first unfinished message of the partition.
 /// </remarks>
 /// <example>
-/// <code>Receive-WiberMessage orders -Queue packing -ManualCommit | ForEach-Object { $_.Payload; Complete-WiberMessage $_ }</code>
+/// <code>New-WiberQueue packing -Topic orders -RunExisting
+/// Receive-WiberMessage orders -Queue packing -ManualCommit | ForEach-Object { $_.Payload; Complete-WiberMessage $_ }</code>
 /// Acknowledges each job after it is processed.
 /// </example>
 /// <example>
@@ -37,11 +38,12 @@ public sealed class CompleteWiberMessageCommand : WiberCommand
 /// after the call. With -ManualCommit, call it instead of Complete-WiberMessage.
 /// </remarks>
 /// <example>
-/// <code>Receive-WiberMessage orders -Queue shipping -MaxMessages 1 | Suspend-WiberMessage -Delay 5m</code>
+/// <code>New-WiberQueue shipping -Topic orders -RunExisting
+/// Receive-WiberMessage orders -Queue shipping -MaxMessages 1 | Suspend-WiberMessage -Delay 5m</code>
 /// Postpones the next job by five minutes.
 /// </example>
 /// <example>
-/// <code>Register-WiberHandler orders { if (Test-Path closed) { Suspend-WiberMessage $_ 1h } else { $_.Payload } } -Queue shipping</code>
+/// <code>Register-WiberHandler shipping { if (Test-Path closed) { Suspend-WiberMessage $_ 1h } else { $_.Payload } }</code>
 /// Postpones jobs while a file exists.
 /// </example>
 [Cmdlet(VerbsLifecycle.Suspend, "WiberMessage", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]
@@ -68,11 +70,12 @@ public sealed class SuspendWiberMessageCommand : WiberCommand
 /// return after the call. With -ManualCommit, call it instead of Complete-WiberMessage.
 /// </remarks>
 /// <example>
-/// <code>Receive-WiberMessage orders -Queue screening -MaxMessages 1 | Deny-WiberMessage -Reason 'sent by mistake'</code>
+/// <code>New-WiberQueue screening -Topic orders -RunExisting
+/// Receive-WiberMessage orders -Queue screening -MaxMessages 1 | Deny-WiberMessage -Reason 'sent by mistake'</code>
 /// Dead-letters the next job.
 /// </example>
 /// <example>
-/// <code>Register-WiberHandler orders { if ($_.Payload) { $_.Payload } else { Deny-WiberMessage $_ 'empty order' } } -Queue screening</code>
+/// <code>Register-WiberHandler screening { if ($_.Payload) { $_.Payload } else { Deny-WiberMessage $_ 'empty order' } }</code>
 /// Dead-letters jobs that no retry can fix.
 /// </example>
 [Cmdlet(VerbsLifecycle.Deny, "WiberMessage", SupportsShouldProcess = true, ConfirmImpact = ConfirmImpact.Low)]

@@ -60,7 +60,7 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     [NoScriptBlock]
     public string Topic { get; set; } = "";
 
-    /// <summary>Specifies a declared queue in which each run starts a job.</summary>
+    /// <summary>Specifies a queue in which each run starts a job.</summary>
     [Parameter(Mandatory = true, ParameterSetName = nameof(Queue))]
     [ValidateNotNullOrEmpty]
     [ArgumentCompleter(typeof(GroupCompleter))]

@@ -291,8 +291,8 @@ public sealed class SetWiberTopicCommand : TopicSettingsCommand
 
 /// <summary>Deletes topics and all their messages.</summary>
 /// <remarks>
-/// Returns when the deletion is committed. Consumer groups lose their offsets for the topic, and a declared queue on it ends. A warning
-/// names each declared queue that is affected.
+/// Returns when the deletion is committed. Consumer groups lose their offsets for the topic, and a queue on it ends. A warning
+/// names each queue that is affected.
 /// </remarks>
 /// <example>
 /// <code>Remove-WiberTopic scratch -Confirm:$false</code>

@@ -29,9 +29,6 @@ internal sealed class MessageProgram(
     /// <summary>Whether the program stays on the worker's terminal, where it can prompt but also receives Ctrl+C.</summary>
     public bool UsesTerminal { get; init; }
 
-    /// <summary>Whether the standard output is only stored. Output that a queue's policy keeps is shown too.</summary>
-    public bool HidesOutput { get; init; }
-
     /// <summary>Whether the payload is in a private file, and standard input is empty.</summary>
     public bool UsesPayloadFile { get; init; }
 
@@ -58,7 +55,7 @@ internal sealed class MessageProgram(
         DateTime started = DateTime.UtcNow;
         using RunningProgram program = Start(message, payload, files, gated);
         var captured = new CapturedOutput();
-        bool isShown = !answers && !HidesOutput && (streams.RelaysOutput(message) || !CapturesOutput(message));
+        bool isShown = !answers && (streams.RelaysOutput(message) || !CapturesOutput(message));
         using var output = new AttemptOutput(program, streams, message.Job, CapturesOutput(message) ? captured : null, isShown);
         if (gated is not null
             && !await gated.FeedAsync(program.Exit, () => !PowerShellPrompts.ArePossibleUnder(program.Id, started), cancellationToken))

@@ -6,22 +6,17 @@ using Wiber.Tui.CommandLine;
 
 namespace Wiber.Tui.Verbs;
 
-/// <summary>The options with which <c>wiber run</c> and <c>wiber receive</c> join a consumer group or a queue.</summary>
+/// <summary>The options with which commands join a consumer group or a queue.</summary>
 internal sealed class ConsumerArguments
 {
     private const long SessionMsMin = 1_000;
     private const long SessionMsDefault = 10_000;
     private const long SessionMsMax = 300_000;
 
-    private readonly Option<string?> _group = new("--group", "-g")
-    {
-        Description = "Consume as a member of this group. Each partition is assigned to one member.",
-        HelpName = "GROUP",
-    };
-
     private readonly Option<string?> _queue = new("--queue")
     {
-        Description = "Consume as a worker of this queue. Any number of workers share the messages, even of one partition.",
+        Description = "Consume as a worker of this queue, which must exist on TOPIC. Any number of workers share the messages, "
+            + "even of one partition.",
         HelpName = "QUEUE",
     };
 
@@ -49,18 +44,24 @@ internal sealed class ConsumerArguments
         },
     };
 
-    public IEnumerable<Option> All => [_group, _queue, .. OfSession];
+    public Option<string?> Group { get; } = new("--group", "-g")
+    {
+        Description = "Consume as a member of this group. Each partition is assigned to one member.",
+        HelpName = "GROUP",
+    };
+
+    public IEnumerable<Option> All => [Group, _queue, .. OfSession];
 
     /// <summary>The options that do not select the group or queue.</summary>
     public IEnumerable<Option> OfSession => [_member, _sessionTimeout];
 
     /// <summary>Returns the name of the option that selects the group or queue, or null if neither is specified.</summary>
-    public string? Validate(CommandResult result, bool isRequired)
+    public string? Validate(CommandResult result)
     {
-        Option[] given = [.. ((Option[])[_group, _queue]).Where(option => result.GetResult(option) is not null)];
-        if (given.Length > 1 || (given.Length == 0 && isRequired))
+        Option[] given = [.. ((Option[])[Group, _queue]).Where(option => result.GetResult(option) is not null)];
+        if (given.Length > 1)
         {
-            result.AddError("specify exactly one of --group and --queue; for a declared queue, use wiber queue run QUEUE -- PROGRAM");
+            result.AddError("--group and --queue cannot be used together");
         }
         else if (given.Length == 0 && (result.GetResult(_member) ?? result.GetResult(_sessionTimeout)) is { } stray)
         {
@@ -71,7 +72,7 @@ internal sealed class ConsumerArguments
     }
 
     /// <summary>Returns the name of the group or queue, or null if neither is specified.</summary>
-    public string? FindName(ParseResult arguments) => arguments.GetValue(_queue) ?? arguments.GetValue(_group);
+    public string? FindName(ParseResult arguments) => arguments.GetValue(_queue) ?? arguments.GetValue(Group);
 
     public GroupConsumerOptions Read(CommandContext context, string topic) => new()
     {
@@ -81,7 +82,7 @@ internal sealed class ConsumerArguments
         SessionTimeout = TimeSpan.FromMilliseconds(context.Arguments.GetValue(_sessionTimeout) ?? SessionMsDefault),
         OnNoPartitions = () => context.Error.WriteLine(
             $"wiber: this member is idle, because other members of group {FindName(context.Arguments)} own all partitions of "
-            + $"{topic}; add partitions, or use --queue instead of --group to share a partition between workers"),
+            + $"{topic}; add partitions, or use a queue to share a partition between workers"),
         OnStall = reason => context.Error.WriteLine($"wiber: {reason ?? "the consumer has recovered"}"),
     };
 

@@ -80,7 +80,6 @@ internal static class GroupsVerb
                       wiber groups resume billing
                     """),
                 (client, group, cancellationToken) => client.ResumeGroupAsync(group, cancellationToken)),
-            CreateLimit(runner, verbs),
             CreateReset(runner, verbs),
             verbs.CreateDelete(
                 "Delete a group and its committed offsets.",
@@ -111,39 +110,12 @@ internal static class GroupsVerb
         return verb;
     }
 
-    private static Verb CreateLimit(CommandRunner runner, NamedVerbs<GroupDescription> verbs)
-    {
-        var verb = new Verb("limit", "Limit the running jobs of a queue across all workers.", $"""
-            Jobs that are already running finish. For a declared queue, prefer wiber queue set --max-running.
-            {ResultNote}
-
-            Examples:
-              wiber groups limit render 4
-            """);
-        Argument<string> group = verbs.AddName(verb);
-        var max = new Argument<long?>("N")
-        {
-            Description = "The maximum number of running jobs, or 0 for no limit.",
-            Arity = ArgumentArity.ExactlyOne,
-            CustomParser = NumberRule.Whole("N", 0, int.MaxValue),
-        };
-        verb.Arguments.Add(max);
-        runner.Bind(verb, async context =>
-        {
-            using WiberClient client = await context.ConnectAsync();
-            (string name, int limit) = (context.Arguments.GetRequiredValue(group), (int)context.Arguments.GetValue(max)!);
-            verbs.Print(context, await client.LimitExistingQueueAsync(name, limit, context.CancellationToken));
-            return ExitCode.Done;
-        });
-        return verb;
-    }
-
     private static Verb CreateReset(CommandRunner runner, NamedVerbs<GroupDescription> verbs)
     {
         var verb = new Verb("reset", "Reset a group's offsets in a topic.", $"""
             The group must have no members. A queue also forgets which jobs were acknowledged, and their attempts.
             {ResultNote}
-            In a queue, the jobs from the new position on run again, except delayed and cancelled ones. A declared queue skips jobs only
+            In a queue, the jobs from the new position on run again, except delayed and cancelled ones. A queue skips jobs only
             with --to latest, and rejects another position after an unfinished job. A warning reports the jobs that were skipped or kept.
 
             Examples:

@@ -74,8 +74,7 @@ internal static class JobsVerb
 
             using WiberClient client = await context.ConnectToLeaderAsync();
             await selection.ResolveRunAsync(client, context);
-            return await QueueHint.AddAsync(context, client, name, () =>
-                text is not null ? JobSearchVerbs.SearchAsync(context, client, text, limit)
+            return await (text is not null ? JobSearchVerbs.SearchAsync(context, client, text, limit)
                 : countsCauses ? JobSearchVerbs.ListCausesAsync(context, client, selection, name, limit)
                 : ListAsync(context, client, selection, name, limit));
         });
@@ -221,8 +220,8 @@ internal static class JobsVerb
         var verb = new Verb("wait", "Wait until jobs have ended, and show the progress.", """
             Without JOB or filters, waits for the jobs that are unfinished now, including delayed ones. It also counts the dead
             jobs until you retry or cancel them, and the jobs that expired in the last 24 hours.
-            If the queue has not had a worker yet, waits for one. Prints the counts and the jobs that did not succeed,
-            or with --json every job. Exits with 0 if all are done, 1 if not, and 3 after --within.
+            Prints the counts and the jobs that did not succeed, or with --json every job.
+            Exits with 0 if all are done, 1 if not, and 3 after --within.
 
             With --whole-run, or with --run and no queue, waits for children and theirs too. It then prints the counts and
             failures of each run, or with --json {"id", "state", "unfinished", "done", "dead", "cancelled", "startedAt",
@@ -307,7 +306,7 @@ internal static class JobsVerb
             using WiberClient client = await context.ConnectToLeaderAsync();
             await selection.ResolveRunAsync(client, context);
             string? name = await selection.FindQueueAsync(client, context, needsSelection);
-            return await QueueHint.AddAsync(context, client, name, () => run(context, client, name, selection));
+            return await run(context, client, name, selection);
         });
         parent.Subcommands.Add(verb);
     }

@@ -5,7 +5,7 @@ using Wiber.Tui.CommandLine;
 
 namespace Wiber.Tui.Verbs;
 
-/// <summary>The options that set the policy of a declared queue.</summary>
+/// <summary>The options that set the policy of a queue.</summary>
 internal sealed class PolicyArguments
 {
     private readonly Option<long?> _attempts = new("--attempts")

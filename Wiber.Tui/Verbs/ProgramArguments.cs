@@ -40,7 +40,7 @@ internal sealed class ProgramArguments
     private readonly Option<long?> _timeLimit = new("--time-limit")
     {
         Description = "Stop the program and fail the attempt after this time, up to 7d, or 0 for no limit. "
-            + "Default: the policy of a declared queue, otherwise 0.",
+            + "Default: a queue's policy, otherwise 0.",
         HelpName = "TIME",
         CustomParser = QuantityRule.Time("--time-limit", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
     };
@@ -84,7 +84,6 @@ internal sealed class ProgramArguments
             UsesTerminal = usesTerminal,
             UsesPayloadFile = usesPayloadFile,
             Signals = signals,
-            HidesOutput = options.KeepOutput == true,
         };
         using var work = new ProgramWork(arguments.GetValue(_max) ?? long.MaxValue, grace, context.Error, context.CancellationToken);
         options = options with
@@ -103,7 +102,9 @@ internal sealed class ProgramArguments
             },
         };
         using WiberClient client = await context.ConnectAsync();
-        await using GroupConsumer consumer = await GroupConsumer.JoinAsync(client, group, options, context.CancellationToken);
+        await using GroupConsumer consumer = await (options.Queue
+            ? GroupConsumer.JoinQueueAsync(client, group, queue => options with { Topics = queue.Topics }, context.CancellationToken)
+            : GroupConsumer.JoinAsync(client, group, options, context.CancellationToken));
         context.Error.WriteLine($"wiber: {ConsumerArguments.Describe(consumer, options)}{(ServiceLink.IsOpen ? "" : "; press Ctrl+C to stop")}");
         ServiceLink.ReportReady(grace);
         ReplySender? replies = arguments.GetValue(_reply) ? new ReplySender(client, handler, streams, work.Abort) : null;

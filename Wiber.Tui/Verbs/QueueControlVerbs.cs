@@ -1,12 +1,13 @@
 using System.CommandLine;
 using Wiber.Client;
+using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 
 namespace Wiber.Tui.Verbs;
 
-/// <summary><c>wiber queue list</c>, <c>pause</c>, <c>resume</c> and <c>delete</c>. They also apply to queues without a policy.</summary>
+/// <summary><c>wiber queue list</c>, <c>pause</c>, <c>resume</c> and <c>delete</c>.</summary>
 internal static class QueueControlVerbs
 {
     private const string Fields = """{"queue", "status", "waiting", "postponed", "running", "retrying", "dead", "done", "workers"}""";
@@ -94,15 +95,26 @@ internal static class QueueControlVerbs
         {
             string name = context.Arguments.GetRequiredValue(argument);
             using WiberClient client = await context.ConnectToLeaderAsync();
-            return await QueueHint.AddAsync(context, client, name, async () =>
-            {
-                QueueSummary queue = QueueSummary.Of(await client.GetGroupAsync(name, context.CancellationToken))
-                    ?? throw new CommandException(ExitCode.Failed, $"{name} is a consumer group, not a queue; use wiber groups {verb.Name}");
-                await change(context, client, queue);
-                return ExitCode.Done;
-            });
+            QueueSummary queue = QueueSummary.Of(await DescribeAsync(client, name, context.CancellationToken))
+                ?? throw new CommandException(ExitCode.Failed, $"{name} is a consumer group, not a queue; use wiber groups {verb.Name}");
+            await change(context, client, queue);
+            return ExitCode.Done;
         });
         return verb;
+    }
+
+    private static async Task<GroupDescription> DescribeAsync(WiberClient client, string queue, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await client.GetGroupAsync(queue, cancellationToken);
+        }
+        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup)
+        {
+            // This error suggests a similar queue.
+            await client.GetQueueAsync(queue, cancellationToken);
+            throw;
+        }
     }
 
     private static void Print(CommandContext context, GroupDescription group)

@@ -27,13 +27,10 @@ internal static class QueueHistoryVerb
         {
             string? name = context.Arguments.GetValue(queue);
             using WiberClient client = await context.ConnectAsync();
-            return await QueueHint.AddAsync(context, client, name, async () =>
-            {
-                IReadOnlyList<QueueHour> hours =
-                    await client.GetQueueHistoryAsync(name, context.Arguments.GetValue(since), context.CancellationToken);
-                context.Print(context.IsJson ? hours.Select(JsonLine.Of) : HistoryText.ToTable(hours, context.Palette));
-                return ExitCode.Done;
-            });
+            IReadOnlyList<QueueHour> hours =
+                await client.GetQueueHistoryAsync(name, context.Arguments.GetValue(since), context.CancellationToken);
+            context.Print(context.IsJson ? hours.Select(JsonLine.Of) : HistoryText.ToTable(hours, context.Palette));
+            return ExitCode.Done;
         });
         return verb;
     }

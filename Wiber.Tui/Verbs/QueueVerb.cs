@@ -14,7 +14,7 @@ internal static class QueueVerb
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("queue", "Declare, list and pause queues, and start and run their jobs.", """
-            Without a subcommand, lists the queues. A declared queue has its policy in the cluster: attempts, a time limit, and how
+            Without a subcommand, lists the queues. A queue has its policy in the cluster: attempts, a time limit, and how
             long jobs and their output are kept. To list, cancel and retry jobs, see wiber jobs.
 
             Examples:
@@ -44,27 +44,34 @@ internal static class QueueVerb
     private static Verb CreateCreate(CommandRunner runner)
     {
         var verb = new Verb("create", "Declare a queue, and print its policy.", """
-            The jobs are stored in a topic of the same name. If that topic has messages, specify --run-existing, or
-            --run-existing false to skip them. Declaring a queue again changes nothing, and fails for another policy, unless you
-            specify --force.
+            The jobs are stored in a topic of the same name, or in that of --topic. If the topic has messages, specify
+            --run-existing, or --run-existing false to skip them. Declaring a queue again changes nothing, and fails for another
+            policy, unless you specify --force.
 
             Examples:
               wiber queue create reports
               wiber queue create videos --attempts 3 --time-limit 6h --max-running 4 --force
               wiber queue create mail --rate-limit 30/m --start-within 2h
+              wiber queue create packing --topic orders --run-existing
             """);
         var policy = new PolicyArguments(verb);
+        var topic = new Option<string?>("--topic")
+        {
+            Description = "The topic of the jobs. Each queue on a topic runs all of its messages. Default: the queue's name.",
+            HelpName = "TOPIC",
+        };
         var runExisting = new Option<bool?>("--run-existing") { Description = "Run the messages that the topic already has, or with false, skip them." };
         var force = new Option<bool>("--force")
         {
             Description =
                 "Replace the policy of an existing queue. Omitted values return to their defaults, except for the retention.",
         };
+        verb.Options.Add(topic);
         verb.Options.Add(runExisting);
         verb.Options.Add(force);
         return BindPolicy(runner, verb, (context, client, name) => client.DeclareQueueAsync(
             name,
-            policy.Read(context.Arguments),
+            policy.Read(context.Arguments) with { Topic = context.Arguments.GetValue(topic) },
             context.Arguments.GetValue(runExisting),
             context.Arguments.GetValue(force),
             context.CancellationToken));
@@ -73,8 +80,8 @@ internal static class QueueVerb
     private static Verb CreateSet(CommandRunner runner)
     {
         var verb = new Verb("set", "Change the policy of a queue.", """
-            Running workers use it from their next attempt, except where they have an option of their own. A queue that was not
-            declared gets the default policy with these changes, and keeps its retention unless you specify one.
+            Running workers use it from their next attempt, except where they have an option of their own. A queue that an earlier
+            release created without a policy gets the default one with these changes, and keeps its retention unless you specify one.
 
             Examples:
               wiber queue set reports --time-limit 3h
@@ -86,7 +93,7 @@ internal static class QueueVerb
 
     private static Verb CreateShow(CommandRunner runner)
     {
-        var verb = new Verb("show", "Show the status, jobs, workers and policy of a declared queue.", """
+        var verb = new Verb("show", "Show the status, jobs, workers and policy of a queue.", """
             With --json: {"queue", "topic", "policy": {"attempts", "pauseMs", "pauseMsMax", "timeLimitMs", "retentionMs", "keepOutput"}}.
             A policy also has "maxRunning", "rateLimit" and "startWithinMs" if they are set, and a paused queue has "paused": true.
 
@@ -102,7 +109,12 @@ internal static class QueueVerb
             The payload is in the private file that WIBER_MESSAGE_PAYLOAD_FILE names, and standard input is empty. A job is done if the
             program exits with 0. Otherwise the queue's policy decides when it runs again. Start several workers to share the jobs.
             To run the same worker as a service, use wiber worker install QUEUE -- PROGRAM.
-            See wiber run for the other variables, and for postponing, permanent failures and shutdown.
+            See wiber run for the other variables, and for time limits and shutdown.
+
+            A program can postpone its job without using an attempt: it writes a delay such as 5m to the file that
+            WIBER_MESSAGE_POSTPONE_FILE names, and exits with 0. To fail its job without further attempts, it writes the reason to the
+            file that WIBER_MESSAGE_FAIL_FILE names. A job's last error includes the end of the program's output, and its latest line
+            is the job's progress. To list, cancel and retry jobs, see wiber jobs.
 
             WIBER_MESSAGE_JOB names the job for wiber queue start --parent or --after. A job that waited for a run receives its
             outcome in WIBER_MESSAGE_RUN_ID, _RUN_STATE, _RUN_DONE, _RUN_DEAD and _RUN_CANCELLED.
@@ -119,18 +131,11 @@ internal static class QueueVerb
         var stdin = new Option<bool>("--stdin") { Description = "Pass the payload on standard input instead of in a file." };
         verb.Arguments.Add(program.Program);
         Array.ForEach<Option>([stdin, .. program.All, .. retries.OfPolicy, .. membership.OfSession], verb.Options.Add);
-        runner.Bind(verb, async context =>
+        runner.Bind(verb, context =>
         {
-            QueueDescription queue;
-            using (WiberClient client = await context.ConnectAsync())
-            {
-                queue = await client.WaitForQueueAsync(context.Arguments.GetRequiredValue(name), context.CancellationToken);
-            }
-
-            // As in GroupConsumer.JoinQueueAsync, a rejoin after the queue's deletion must not run the finished jobs again.
-            GroupConsumerOptions options =
-                membership.Read(context, queue.Topic) with { Queue = true, Start = FetchStart.Latest, Retry = retries.Read(context.Arguments) };
-            return await program.RunAsync(context, queue.Queue, options, usesPayloadFile: !context.Arguments.GetValue(stdin));
+            string queue = context.Arguments.GetRequiredValue(name);
+            GroupConsumerOptions options = membership.Read(context, topic: queue) with { Queue = true, Retry = retries.Read(context.Arguments) };
+            return program.RunAsync(context, queue, options, usesPayloadFile: !context.Arguments.GetValue(stdin));
         });
         return verb;
     }

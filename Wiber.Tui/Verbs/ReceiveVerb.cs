@@ -30,8 +30,8 @@ internal static class ReceiveVerb
             reached or until the pipe is closed. If the process dies after printing a message but before committing it, the message is
             redelivered, unless you specify --at-most-once. To commit a message only after a program has succeeded, use wiber run.
 
-            With --queue, does the same as a worker of a queue: any number of workers share the messages, even of one partition,
-            and only messages with the same key keep their order.
+            With --queue, does the same as a worker of a queue that wiber queue create has declared: any number of workers share the
+            messages, even of one partition, and only messages with the same key keep their order.
 
             {MessagePrinter.Notes}
 
@@ -46,13 +46,13 @@ internal static class ReceiveVerb
               wiber receive chat --from earliest --follow --json | jq -r .payload
               wiber receive sensors --follow --order timestamp --window 2s
               wiber receive orders --group billing
-              wiber receive jobs --queue workers --max 1
+              wiber receive reports --queue reports --max 1
             """);
         var topic = new Argument<string>("TOPIC") { Description = "The topic." };
         var from = new Option<FetchStart?>("--from")
         {
             Description = "Where to start: earliest, latest or an offset. An offset requires --partition if the topic has several. With "
-                + "--group or --queue, applies only if there is no committed offset, and partitions added later are read from "
+                + "--group, applies only if there is no committed offset, and partitions added later are read from "
                 + "the start. Default: latest with --follow, otherwise earliest.",
             HelpName = "earliest|latest|N",
             CustomParser = ParseStart,
@@ -87,15 +87,15 @@ internal static class ReceiveVerb
                 result.AddError("--from and --since cannot be used together; specify only one start position");
             }
 
-            string? mode = membership.Validate(result, isRequired: false);
+            string? mode = membership.Validate(result);
             if (mode != "--group" && result.GetResult(atMostOnce) is not null)
             {
                 result.AddError("--at-most-once requires --group");
             }
 
-            if (mode == "--queue" && result.GetResult(from)?.Tokens is [{ Value: not ("earliest" or "latest") }])
+            if (mode == "--queue" && result.GetResult(from) is not null)
             {
-                result.AddError("--from must be earliest or latest for a queue; use wiber groups reset to move it to an offset");
+                result.AddError("--from does not apply to a queue; use wiber groups reset to move it");
             }
 
             if (result.GetResult(consistency) is not null && (mode is not null || result.GetResult(follow) is not null))

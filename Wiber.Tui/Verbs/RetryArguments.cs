@@ -12,7 +12,7 @@ internal sealed class RetryArguments
 
     private readonly Option<long?> _attempts = new("--attempts")
     {
-        Description = "Dead-letter a message after N failed attempts, 1 to 1000. Default: the policy of a declared queue, otherwise no limit.",
+        Description = "Dead-letter a message after N failed attempts, 1 to 1000. Default: a queue's policy, otherwise no limit.",
         HelpName = "N",
         CustomParser = NumberRule.Whole("--attempts", 1, 1_000),
     };
@@ -20,14 +20,14 @@ internal sealed class RetryArguments
     private readonly Option<long?> _pause = new("--pause")
     {
         Description = "The backoff after the first failed attempt. It doubles after each further attempt. "
-            + "Default: the policy of a declared queue, otherwise 1s.",
+            + "Default: a queue's policy, otherwise 1s.",
         HelpName = "TIME",
         CustomParser = QuantityRule.Time("--pause", PauseMsMax),
     };
 
     private readonly Option<long?> _longestPause = new("--longest-pause")
     {
-        Description = "The maximum backoff between two attempts. Default: the policy of a declared queue, otherwise 1m.",
+        Description = "The maximum backoff between two attempts. Default: a queue's policy, otherwise 1m.",
         HelpName = "TIME",
         CustomParser = QuantityRule.Time("--longest-pause", PauseMsMax),
     };
@@ -40,7 +40,7 @@ internal sealed class RetryArguments
 
     public IEnumerable<Option> All => [.. OfPolicy, _deadTopic];
 
-    /// <summary>The options that override the policy of a declared queue.</summary>
+    /// <summary>The options that override the policy of a queue.</summary>
     public IEnumerable<Option> OfPolicy => [_attempts, _pause, _longestPause];
 
     public void AddRules(Command verb) => verb.Validators.Add(result =>

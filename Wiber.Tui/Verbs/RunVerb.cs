@@ -5,13 +5,16 @@ using Wiber.Tui.CommandLine;
 
 namespace Wiber.Tui.Verbs;
 
-/// <summary><c>wiber run</c>: runs a program for each message of a topic, as a member of a group or queue.</summary>
+/// <summary><c>wiber run</c>: runs a program for each message of a topic, as a member of a consumer group.</summary>
 internal static class RunVerb
 {
+    private const string QueueRemedy =
+        "use wiber queue run QUEUE --stdin -- PROGRAM, and declare a new queue with wiber queue create QUEUE --topic TOPIC";
+
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("run", "Run a program for each message of a topic.", """
-            For jobs, use wiber queue run. With --queue, this command creates a missing queue without a policy.
+            The command joins a consumer group. For the jobs of a queue, use wiber queue run.
 
             The program receives the payload on standard input and the metadata in environment variables: WIBER_MESSAGE_TOPIC,
             _PARTITION, _OFFSET, _GROUP, _ATTEMPT, _ID, _KEY, _SENDER, _RECIPIENT, _CONTENT_TYPE and _TIMESTAMP. A header named
@@ -25,16 +28,10 @@ internal static class RunVerb
             stopped, and the attempt fails. To stop a program, the worker sends SIGTERM to it and its child processes, and kills them
             5 seconds later; on Windows, it kills them at once. A stopped program has not succeeded, whatever its exit code.
 
-            In a queue, a program can postpone its job without using an attempt: it writes a delay such as 5m to the file that
-            WIBER_MESSAGE_POSTPONE_FILE names, and exits with 0. To fail its job without further attempts, it writes the reason to the
-            file that WIBER_MESSAGE_FAIL_FILE names. A job's last error includes the end of the program's output, and its latest line
-            is the job's progress. To list, cancel and retry jobs, see wiber jobs.
-
             Messages are processed one at a time, or up to N at a time with --parallel. In parallel mode, messages with the same key
             are processed in order, messages without a key in any order, and a failed message blocks only its own key.
 
-            Start several instances to share the work. With --group, each partition is assigned to one of them. With --queue, any
-            number of them share the messages, even of one partition, in the order described for parallel mode.
+            Start several instances to share the work. Each partition is assigned to one of them.
 
             The command runs until Ctrl+C or SIGTERM. Running programs then have the shutdown grace to finish. After that, or at a
             second Ctrl+C, they are stopped, and their messages are redelivered.
@@ -57,11 +54,9 @@ internal static class RunVerb
         {
             Description = "If the group has no committed offset, start with new messages. Default: start with the earliest message.",
         };
-        var keepOutput = new Option<bool>("--keep-output")
-        {
-            Description = "With --queue, store up to 512 KiB of each job's standard output instead of printing it. "
-                + "The record also has its standard error. See wiber jobs show.",
-        };
+
+        // Installed services of earlier releases have this option. Without it, the parser would take it for the program.
+        var queue = new Option<string?>("--queue") { Hidden = true };
         var payloadFile = new Option<bool>("--payload-file")
         {
             Description = "Pass the payload in a private file that WIBER_MESSAGE_PAYLOAD_FILE names, and leave standard input empty, "
@@ -70,12 +65,17 @@ internal static class RunVerb
         var retries = new RetryArguments();
         verb.Arguments.Add(topic);
         verb.Arguments.Add(program.Program);
-        Array.ForEach<Option>([.. membership.All, latest, .. program.All, keepOutput, payloadFile, .. retries.All], verb.Options.Add);
+        Array.ForEach<Option>(
+            [membership.Group, .. membership.OfSession, latest, .. program.All, payloadFile, .. retries.All, queue], verb.Options.Add);
         verb.Validators.Add(result =>
         {
-            if (membership.Validate(result, isRequired: true) == "--group" && result.GetResult(keepOutput) is { Implicit: false })
+            if (result.GetResult(queue) is not null)
             {
-                result.AddError("--keep-output requires --queue");
+                result.AddError($"wiber run takes no --queue; {QueueRemedy}. To replace a service, run wiber worker install again");
+            }
+            else if (result.GetResult(membership.Group) is null)
+            {
+                result.AddError("--group is missing; for a queue, use wiber queue run QUEUE -- PROGRAM");
             }
         });
         retries.AddRules(verb);
@@ -86,10 +86,9 @@ internal static class RunVerb
             GroupConsumerOptions options = membership.Read(context, arguments.GetRequiredValue(topic)) with
             {
                 Start = arguments.GetValue(latest) ? FetchStart.Latest : FetchStart.Earliest,
-                KeepOutput = arguments.GetResult(keepOutput) is { Implicit: false } ? arguments.GetValue(keepOutput) : null,
                 Retry = retries.Read(arguments),
             };
-            return program.RunAsync(context, membership.FindName(arguments)!, options, arguments.GetValue(payloadFile));
+            return program.RunAsync(context, arguments.GetValue(membership.Group)!, options, arguments.GetValue(payloadFile));
         });
         return verb;
     }

@@ -98,7 +98,7 @@ internal static class ScheduleVerb
         {
             Description = "Skip occurrences while a run is unfinished. Default: true for a queue, except with --missed all.",
         };
-        var isQueue = new Option<bool>("--queue") { Description = "TOPIC is the name of a declared queue, which must exist." };
+        var isQueue = new Option<bool>("--queue") { Description = "TOPIC is the name of a queue, which must exist." };
         var paused = new Option<bool>("--paused") { Description = "Create the schedule paused." };
         var force = new Option<bool>("--force") { Description = "Replace a schedule that has the same name and other settings." };
         verb.DefinesJobs = true;

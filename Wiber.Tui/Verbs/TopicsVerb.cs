@@ -55,8 +55,8 @@ internal static class TopicsVerb
             verbs.CreateDelete(
                 "Delete a topic and all its messages.",
                 """
-                Asks for confirmation unless you specify --yes. Consumer groups lose their offsets for the topic, and a declared queue
-                on it ends. A warning names each declared queue that is affected.
+                Asks for confirmation unless you specify --yes. Consumer groups lose their offsets for the topic, and a queue
+                on it ends. A warning names each queue that is affected.
 
                 Examples:
                   wiber topics delete orders

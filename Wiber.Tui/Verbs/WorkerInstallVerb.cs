@@ -2,9 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Configuration;
-using Wiber.Client.Messages;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
@@ -18,14 +16,13 @@ internal static class WorkerInstallVerb
 {
     private const string ProgramIsMissing = "PROGRAM is missing; specify it after --";
 
-    private static readonly string[] TopicOptions = ["--latest", "--keep-output", "--payload-file", "--dead-topic"];
+    private static readonly string[] GroupOptions = ["--latest", "--payload-file", "--dead-topic"];
 
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("install", "Install a worker, or a watcher that sends alerts, as a service and start it.", """
-            Without TOPIC, the service runs `wiber queue run` with the same options, for the declared queue NAME or that of --queue.
-            With TOPIC, it runs `wiber run`, which passes the payload on standard input, and creates a missing queue without a policy.
-            With --queue, a word before an executable file is TOPIC, even after --. Specify an interpreter by its path, as in /bin/sh ./job.
+            The service runs `wiber queue run` with the same options, for the queue NAME or that of --queue.
+            With TOPIC and --group, it runs `wiber run` instead, which passes the payload on standard input.
 
             The program runs in the current directory, with the current PATH and the token of this command. The command returns when
             the worker has joined. An existing worker of that name is replaced, which also upgrades its copy of the CLI. When the
@@ -52,30 +49,27 @@ internal static class WorkerInstallVerb
 
             string[] arguments = ListRunArguments(context.Arguments);
             string[] words = ListWords(context.Arguments);
-            string? declared = FindDeclaredQueue(context.Arguments);
-            ProgramCheck.Require(declared is null ? words[1..] : words);
-            return new WorkerProgram(arguments)
-            {
-                Check = declared is not null ? client => client.GetQueueAsync(declared, context.CancellationToken)
-                    : context.Arguments.GetValue<string?>("--queue") is { } queue ? client => CheckTopicAsync(context, client, queue, words[0])
-                    : null,
-            };
+            string? queue = FindQueue(context.Arguments);
+            ProgramCheck.Require(queue is null ? words[1..] : words);
+            return new WorkerProgram(arguments) { Queue = queue };
         });
 
         // A service runs indefinitely, and has no copy of the Kafka bridge.
         Verb run = RunVerb.Create(runner);
         verb.DefinesJobs = true;
-        run.Options.Where(option => option.Name is not ("--max" or "--kafka")).ToList().ForEach(verb.Options.Add);
+        run.Options.Where(option => option.Name is not ("--max" or "--kafka" or "--queue")).ToList().ForEach(verb.Options.Add);
         run.Arguments.ToList().ForEach(verb.Arguments.Add);
-        var stdin = new Option<bool>("--stdin") { Description = "Without TOPIC, pass the payload on standard input instead of in a file." };
-        Array.ForEach<Option>([stdin, watch.Watch, watch.Webhook, watch.WebhookFile, watch.Format], verb.Options.Add);
+        var queueName = new Option<string?>("--queue") { Description = "The queue, if it is not NAME.", HelpName = "QUEUE" };
+        var stdin = new Option<bool>("--stdin") { Description = "In a queue, pass the payload on standard input instead of in a file." };
+        Array.ForEach<Option>([queueName, stdin, watch.Watch, watch.Webhook, watch.WebhookFile, watch.Format], verb.Options.Add);
         run.Arguments[0].Arity = ArgumentArity.ZeroOrOne;
         run.Arguments[1].Arity = ArgumentArity.ZeroOrMore;
         verb.Validators.Add(result =>
         {
             if (result.GetValue(watch.Watch))
             {
-                run.Options.Append(stdin).Where(option => option.Name != "--time-limit" && result.GetResult(option) is { Implicit: false })
+                run.Options.Concat([queueName, stdin])
+                    .Where(option => option.Name != "--time-limit" && result.GetResult(option) is { Implicit: false })
                     .ToList().ForEach(option => result.AddError($"{option.Name} does not apply to --watch"));
             }
             else if ((result.GetResult(watch.Webhook) ?? result.GetResult(watch.WebhookFile) ?? result.GetResult(watch.Format))
@@ -87,7 +81,11 @@ internal static class WorkerInstallVerb
             {
                 result.AddError(ProgramIsMissing);
             }
-            else if ((result.GetResult("--group") ?? result.GetResult("--queue")) is not null)
+            else if (result.GetResult("--group") is not null && result.GetResult(queueName) is not null)
+            {
+                result.AddError("--group and --queue cannot be used together");
+            }
+            else if (result.GetResult("--group") is not null)
             {
                 run.Validators.ForEach(validate => validate(result));
             }
@@ -119,18 +117,36 @@ internal static class WorkerInstallVerb
     {
         bool Has(string option) => parsed.GetResult(option) is OptionResult { Implicit: false };
 
-        if (FindDeclaredQueue(parsed) is { } queue)
+        string[] words = ListWords(parsed);
+        string? queue = FindQueue(parsed);
+
+        // The parser takes the first word after NAME for the topic, even after --.
+        Token first = parsed.GetResult("TOPIC")!.Tokens[0];
+        bool hasTopic = queue is null
+            || parsed.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash).Any(token => ReferenceEquals(token, first));
+        if (hasTopic && words.Length < 2)
         {
-            return TopicOptions.FirstOrDefault(Has) is { } option
-                ? throw new CommandException(ExitCode.Usage, $"{option} applies only with TOPIC; a declared queue follows its policy")
-                : ["queue", "run", .. ListOptions(parsed, omitted: "--queue"), "--", queue, .. ListWords(parsed)];
+            throw new CommandException(ExitCode.Usage, ProgramIsMissing);
         }
 
-        string? problem = ListWords(parsed).Length < 2 ? ProgramIsMissing
-            : !Has("--group") && !Has("--queue") ? "with TOPIC, specify --group or --queue; for a declared queue, omit TOPIC"
-            : Has("--stdin") ? "--stdin applies only without TOPIC; with it, the payload is on standard input by default"
-            : null;
-        return problem is null ? ["run", .. ListOptions(parsed), "--", .. ListWords(parsed)] : throw new CommandException(ExitCode.Usage, problem);
+        if (queue is null)
+        {
+            return Has("--stdin")
+                ? throw new CommandException(ExitCode.Usage, "--stdin applies only to a queue; with --group, it is the default")
+                : ["run", .. ListOptions(parsed), "--", .. words];
+        }
+
+        if (hasTopic)
+        {
+            throw new CommandException(
+                ExitCode.Usage,
+                "TOPIC requires --group; for a queue, omit TOPIC, add --stdin if the program reads standard input, and "
+                + Remedies.Declare(queue, words[0]));
+        }
+
+        return GroupOptions.FirstOrDefault(Has) is { } option
+            ? throw new CommandException(ExitCode.Usage, $"{option} requires --group; a queue follows its policy")
+            : ["queue", "run", .. ListOptions(parsed, omitted: "--queue"), "--", queue, .. words];
     }
 
     /// <summary>The webhook goes into a variable, because every user can read the arguments of a service.</summary>
@@ -153,47 +169,9 @@ internal static class WorkerInstallVerb
             : new WorkerProgram(["doctor", .. ListOptions(parsed), "--", .. program]);
     }
 
-    /// <summary>
-    /// Returns the queue of a command line without TOPIC, or null. The parser takes the first word after NAME for the topic, and released
-    /// command lines may have a topic after --, so with --queue that word is the program only if it can be one and the next word cannot.
-    /// </summary>
-    private static string? FindDeclaredQueue(ParseResult parsed)
-    {
-        Token first = parsed.GetResult("TOPIC")!.Tokens[0];
-        if (parsed.GetResult("--group") is not null
-            || parsed.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash).Any(token => ReferenceEquals(token, first)))
-        {
-            return null;
-        }
-
-        return parsed.GetValue<string?>("--queue") is not { } queue ? parsed.GetRequiredValue<string>("NAME")
-            : ListWords(parsed) is not [_, var second, ..] || !TopicName.TryValidate(first.Value, out _) ? queue
-            : ProgramCheck.Find(first.Value) is not null && ProgramCheck.Find(second) is null ? queue
-            : null;
-    }
-
-    /// <summary>The worker would report these problems only in the service's log.</summary>
-    private static async Task CheckTopicAsync(CommandContext context, WiberClient client, string queue, string topic)
-    {
-        string? warning;
-        try
-        {
-            QueueDescription declared = await client.GetQueueAsync(queue, context.CancellationToken);
-            warning = declared.Topic != topic ? $"the jobs of queue {queue} are in topic {declared.Topic}, not in {topic}"
-                : context.Arguments.GetValue<bool>("--payload-file") ? null
-                : "with TOPIC, the program receives the payload on standard input, not in a file";
-            warning = warning is null ? null : $"{warning}; to install the worker of wiber queue run, omit TOPIC";
-        }
-        catch (WiberApiException error)
-        {
-            warning = error.Code == WiberErrorCodes.UnknownGroup ? $"the worker will run without a policy: {error.Detail}" : null;
-        }
-
-        if (warning is not null)
-        {
-            context.Error.WriteLine($"wiber: warning: {warning}");
-        }
-    }
+    /// <summary>Returns null for a member of a consumer group.</summary>
+    private static string? FindQueue(ParseResult parsed) =>
+        parsed.GetResult("--group") is null ? parsed.GetValue<string?>("--queue") ?? parsed.GetRequiredValue<string>("NAME") : null;
 
     private static IEnumerable<string> ListOptions(ParseResult parsed, string? omitted = null) => parsed.CommandResult.Command.Options
         .Concat(parsed.RootCommandResult.Command.Options)
@@ -237,7 +215,11 @@ internal static class WorkerInstallVerb
         ClusterConfig config = await context.LoadClusterAsync();
         using WiberClient client = context.Connect(config);
         await client.ListTopicsAsync(ReadConsistency.Local, context.CancellationToken);
-        await (program.Check?.Invoke(client) ?? Task.CompletedTask);
+        if (program.Queue is { } queue)
+        {
+            await client.GetQueueAsync(queue, context.CancellationToken);
+        }
+
         string? token = context.ClientOptions.Token ?? ApiToken.FromEnvironment();
         if (token is null && (token = ClientLogin.Find(config)) is not null)
         {
@@ -273,7 +255,7 @@ internal static class WorkerInstallVerb
 
         public string[] Variables { get; init; } = [];
 
-        /// <summary>Checks the worker against the cluster before it is installed.</summary>
-        public Func<WiberClient, Task>? Check { get; init; }
+        /// <summary>The queue that must exist before the worker is installed, or null.</summary>
+        public string? Queue { get; init; }
     }
 }

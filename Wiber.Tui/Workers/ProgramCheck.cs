@@ -27,8 +27,11 @@ internal static class ProgramCheck
         }
     }
 
+    /// <summary>Matches both a package's own folder and that of the app execution aliases.</summary>
+    public static bool IsStorePackage(string path) => path.Contains(@"\WindowsApps\", StringComparison.OrdinalIgnoreCase);
+
     /// <summary>Returns the executable file of a program in the current directory or on the PATH, or null.</summary>
-    public static string? Find(string program)
+    private static string? Find(string program)
     {
         string[] path = Path.GetFileName(program) == program ? (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator) : [];
         string[] names = !OperatingSystem.IsWindows() ? [program] : Path.HasExtension(program) ? [program, $"{program}.exe"] : [$"{program}.exe"];
@@ -36,9 +39,6 @@ internal static class ProgramCheck
             .SelectMany(folder => names.Select(name => Path.Combine(folder, name)))
             .FirstOrDefault(SystemProgram.IsExecutable);
     }
-
-    /// <summary>Matches both a package's own folder and that of the app execution aliases.</summary>
-    public static bool IsStorePackage(string path) => path.Contains(@"\WindowsApps\", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>After -Command or a script, -File is not an option of PowerShell.</summary>
     private static string? FindScriptProblem(string[] command) =>

@@ -118,13 +118,13 @@ internal sealed class ConsumerService : IHostedLifecycleService
             OnStall = ReportStall,
             OnNoPartitions = () => _logger.LogWarning(
                 "This consumer is idle, because other members of group {Group} own all partitions of {Topic}. Add partitions, "
-                + "or set WiberConsumerOptions.Queue to share a partition between workers",
+                + "or use a queue and AddWiberWorker to share a partition between workers",
                 _consumer.Group,
                 _consumer.Topic),
         };
-        Task<GroupConsumer> joining = _consumer.IsDeclared
+        Task<GroupConsumer> joining = _consumer.IsQueue
             ? GroupConsumer.JoinQueueAsync(
-                _client, _consumer.Group, declared => options with { Topics = declared.Topics, Start = declared.Start }, _receiving.Token)
+                _client, _consumer.Group, queue => options with { Topics = queue.Topics, Queue = true }, _receiving.Token)
             : GroupConsumer.JoinAsync(_client, _consumer.Group, options, _receiving.Token);
         GroupConsumer consumer = await joining.ConfigureAwait(false);
         if (consumer.Warning is { } warning)

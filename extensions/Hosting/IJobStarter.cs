@@ -5,7 +5,7 @@ using Wiber.Client.Api.Groups;
 namespace Wiber.Client.Hosting;
 
 /// <summary>
-/// Starts, reads, cancels and retries the jobs of declared queues. <see cref="WiberHostExtensions.AddWiber"/> registers it, and
+/// Starts, reads, cancels and retries the jobs of queues. <see cref="WiberHostExtensions.AddWiber"/> registers it, and
 /// Wiber.Client.Testing has a fake.
 /// </summary>
 public interface IJobStarter
@@ -19,7 +19,7 @@ public interface IJobStarter
     /// <param name="delay">How long the job waits before it can run, or null.</param>
     /// <param name="cancellationToken">The token to cancel the operation. The job might still be stored.</param>
     /// <exception cref="WiberApiException">
-    /// No such queue is declared, the job was rejected or not acknowledged in time, or its ID belongs to another payload.
+    /// The queue does not exist, the job was rejected or not acknowledged in time, or its ID belongs to another payload.
     /// </exception>
     public Task<JobHandle> StartAsync<T>(
         string queue,
@@ -80,7 +80,7 @@ public interface IJobStarter
     /// <param name="id">The job's ID: the one that it was started with, or that of <see cref="JobHandle.Published"/>.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <returns>The job, or null if the queue has no job with this ID.</returns>
-    /// <exception cref="WiberApiException">No such queue is declared, or a request was rejected or timed out.</exception>
+    /// <exception cref="WiberApiException">The queue does not exist, or a request was rejected or timed out.</exception>
     public Task<QueueJob?> GetJobAsync(string queue, string id, CancellationToken cancellationToken = default);
 
     /// <summary>Gets the state of a job, and its result if it is done. It does not wait for the job.</summary>
@@ -91,7 +91,7 @@ public interface IJobStarter
     /// <returns>The state and result, or null if the queue has no job with this ID.</returns>
     /// <exception cref="InvalidOperationException">The job is done, but has no stored result.</exception>
     /// <exception cref="JsonException">The result is not of this type.</exception>
-    /// <exception cref="WiberApiException">No such queue is declared, or a request was rejected or timed out.</exception>
+    /// <exception cref="WiberApiException">The queue does not exist, or a request was rejected or timed out.</exception>
     public Task<JobResult<TResult>?> GetResultAsync<TResult>(
         string queue, string id, CancellationToken cancellationToken = default);
 
@@ -103,7 +103,7 @@ public interface IJobStarter
     /// <param name="wholeRun">Whether to include the job's children, its follow-ups and theirs, in all queues.</param>
     /// <param name="cancellationToken">The token to cancel the operation. Some jobs might still be cancelled.</param>
     /// <returns>The number of jobs that the call has cancelled. It is 0 if the queue has no job with this ID.</returns>
-    /// <exception cref="WiberApiException">No such queue is declared, or a request was rejected or timed out.</exception>
+    /// <exception cref="WiberApiException">The queue does not exist, or a request was rejected or timed out.</exception>
     public Task<int> CancelAsync(string queue, string id, bool wholeRun = false, CancellationToken cancellationToken = default);
 
     /// <summary>Runs a dead, retrying, postponed or delayed job now. A dead job gets all of its attempts again.</summary>
@@ -112,6 +112,6 @@ public interface IJobStarter
     /// <param name="wholeRun">Whether to retry all dead and retrying jobs of the job's run instead, in all queues.</param>
     /// <param name="cancellationToken">The token to cancel the operation. Some jobs might still be retried.</param>
     /// <returns>The number of jobs that the call has retried. It is 0 if the queue has no job with this ID.</returns>
-    /// <exception cref="WiberApiException">No such queue is declared, or a request was rejected or timed out.</exception>
+    /// <exception cref="WiberApiException">The queue does not exist, or a request was rejected or timed out.</exception>
     public Task<int> RetryAsync(string queue, string id, bool wholeRun = false, CancellationToken cancellationToken = default);
 }

@@ -94,7 +94,8 @@ public sealed class WiberBuilder
     /// </summary>
     /// <param name="queue">The queue name.</param>
     /// <param name="policy">
-    /// The values that differ from the defaults, or null. Without a retention, the queue keeps its own.
+    /// The values that differ from the defaults, or null. Without a retention, the queue keeps its own. To read a topic of another
+    /// name, set <see cref="QueuePolicy.Topic"/>.
     /// </param>
     /// <exception cref="InvalidOperationException">The queue is already declared with another policy.</exception>
     public WiberBuilder AddQueue(string queue, QueuePolicy? policy = null)
@@ -118,7 +119,7 @@ public sealed class WiberBuilder
     /// <typeparam name="T">The job type.</typeparam>
     /// <param name="name">The name of the schedule, which is unique in the cluster.</param>
     /// <param name="cron">A cron expression with five fields, or six with the second first; or an interval such as <c>@every 45m</c>.</param>
-    /// <param name="queue">The declared queue.</param>
+    /// <param name="queue">The queue.</param>
     /// <param name="job">The payload of each run.</param>
     /// <param name="options">
     /// The settings, or null. Here, <see cref="ScheduleOptions.SkipIfUnfinished"/> is true by default, unless

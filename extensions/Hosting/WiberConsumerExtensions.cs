@@ -39,7 +39,7 @@ public static class WiberConsumerExtensions
         ArgumentException.ThrowIfNullOrEmpty(group);
         ArgumentNullException.ThrowIfNull(handle);
         options ??= new WiberConsumerOptions();
-        options.Require();
+        options.Require(isQueue: false);
         TopicTypes types = FindTypes(services, nameof(AddWiberConsumer));
         types.AddConsumer(typeof(T), topic, options.DeadLetterTopic);
 
@@ -58,7 +58,7 @@ public static class WiberConsumerExtensions
     }
 
     /// <summary>
-    /// Registers the handler of a job type in a declared queue. The handlers of a queue share one worker, which runs by the
+    /// Registers the handler of a job type in a queue. The handlers of a queue share one worker, which runs by the
     /// queue's policy while the host runs. A job fails if no worker has a handler of its type's name (see
     /// <see cref="JobNameAttribute"/>), or if its payload does not fit that type. To declare the queue, call
     /// <see cref="WiberBuilder.AddQueue"/>. To start jobs, inject <see cref="IJobStarter"/>.
@@ -139,8 +139,7 @@ public static class WiberConsumerExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(queue);
-        options = options is null ? null : options with { Queue = true };
-        options?.Require();
+        options?.Require(isQueue: true);
         TopicTypes types = FindTypes(services, nameof(AddWiberWorker));
         JobHandlers[] workers =
             [.. services.Where(each => each.ServiceType == typeof(JobHandlers))
@@ -165,9 +164,9 @@ public static class WiberConsumerExtensions
     private static ConsumerDescription DescribeWorker(JobHandlers worker, TopicTypes types, IServiceProvider provider)
     {
         QueueDeclaration? declaration = provider.GetRequiredService<Declarations>().Queues.GetValueOrDefault(worker.Queue);
-        return new ConsumerDescription(worker.Queue, worker.Queue, worker.Options ?? new() { Queue = true }, Bind)
+        return new ConsumerDescription(worker.Queue, worker.Queue, worker.Options ?? new(), Bind)
         {
-            IsDeclared = true,
+            IsQueue = true,
             Ready = declaration?.Decided.Task ?? Task.CompletedTask,
         };
 
@@ -206,8 +205,8 @@ public static class WiberConsumerExtensions
 /// <param name="Bind">Returns the handler. It throws to fail the start of the host.</param>
 internal sealed record ConsumerDescription(string Topic, string Group, WiberConsumerOptions Options, Func<ILogger, MessageHandler> Bind)
 {
-    /// <summary>Whether the group must be a declared queue, which determines the topic.</summary>
-    public bool IsDeclared { get; init; }
+    /// <summary>Whether the group is a queue, which determines the topic.</summary>
+    public bool IsQueue { get; init; }
 
     /// <summary>Completes when the consumer may join.</summary>
     public Task Ready { get; init; } = Task.CompletedTask;

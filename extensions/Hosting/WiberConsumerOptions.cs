@@ -5,7 +5,7 @@ using Wiber.Client.Consuming;
 namespace Wiber.Client.Hosting;
 
 /// <summary>Specifies how a hosted consumer processes a topic.</summary>
-/// <remarks>In a declared queue, the attempts, backoffs and time limit follow its policy unless you set them.</remarks>
+/// <remarks>In a queue, the attempts, backoffs and time limit follow its policy unless you set them.</remarks>
 public sealed record WiberConsumerOptions
 {
     private const int ParallelMax = 256;
@@ -14,12 +14,6 @@ public sealed record WiberConsumerOptions
     private readonly Setting<int> _attempts;
     private readonly Setting<TimeSpan> _firstPause = new(TimeSpan.FromSeconds(1), Own: null);
     private readonly Setting<TimeSpan> _longestPause = new(TimeSpan.FromMinutes(1), Own: null);
-
-    /// <summary>
-    /// Gets a value indicating whether the group is a queue, whose workers share the messages even of one partition. Order is
-    /// then kept only among messages with the same key.
-    /// </summary>
-    public bool Queue { get; init; }
 
     /// <inheritdoc cref="GroupConsumerOptions.KeepOutput"/>
     public bool? KeepOutput { get; init; }
@@ -76,10 +70,15 @@ public sealed record WiberConsumerOptions
     {
         ArgumentNullException.ThrowIfNull(section);
         var settings = new SettingsReader(section);
+        if (section["Queue"] is not null)
+        {
+            throw new InvalidOperationException(
+                "the key Queue is not a consumer option; remove it, and for a queue call AddQueue and AddWiberWorker");
+        }
+
         var defaults = new WiberConsumerOptions();
         var options = new WiberConsumerOptions
         {
-            Queue = settings.ReadBoolean(nameof(Queue)) ?? defaults.Queue,
             KeepOutput = settings.ReadBoolean(nameof(KeepOutput)),
             Parallel = settings.ReadInteger(nameof(Parallel)) ?? defaults.Parallel,
             DeadLetterTopic = settings.ReadText(nameof(DeadLetterTopic)),
@@ -97,14 +96,14 @@ public sealed record WiberConsumerOptions
     }
 
     /// <exception cref="ArgumentException">No consumer can do so.</exception>
-    internal void Require()
+    internal void Require(bool isQueue)
     {
         string? fault = Parallel is < 1 or > ParallelMax
             ? $"Parallel must be between 1 and {ParallelMax}, but is {Parallel}"
-            : Queue && Start != FetchStart.Earliest && Start != FetchStart.Latest
+            : isQueue && Start != FetchStart.Earliest && Start != FetchStart.Latest
             ? $"Start must be Earliest or Latest for a queue, but is {Start}"
-            : KeepOutput == true && !Queue
-            ? "KeepOutput requires Queue"
+            : KeepOutput == true && !isQueue
+            ? "KeepOutput requires a queue; use AddWiberWorker"
             : Attempts is < 0 or > AttemptsMax
             ? $"Attempts must be between 1 and {AttemptsMax}, or 0 to retry indefinitely, but is {Attempts}"
             : FirstPause < TimeSpan.Zero || FirstPause > TimeSpan.FromDays(1) || LongestPause > TimeSpan.FromDays(1)
@@ -124,7 +123,6 @@ public sealed record WiberConsumerOptions
     internal GroupConsumerOptions OfGroup(string topic) => new()
     {
         Topics = [topic],
-        Queue = Queue,
         KeepOutput = KeepOutput,
         Start = Start,
         SessionTimeout = SessionTimeout,

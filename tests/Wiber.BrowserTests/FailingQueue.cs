@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Testing;
 
 namespace Wiber.BrowserTests;
 
@@ -14,6 +15,7 @@ internal static class FailingQueue
         const string Worker = "app-1";
         await client.PublishAsync(topic, [.. Enumerable.Range(0, 9).Select(i =>
             OutgoingMessage.Text($"{4711 + i},{19 * (i + 1)}.50,EUR") with { Key = $"customer-{i}", Id = $"row-{i}" })]);
+        await client.EnsureQueueAsync(queue, topic);
         GroupAssignment joined = await client.JoinGroupAsync(
             queue, Worker, new GroupJoin { Topics = [topic], Queue = true, SessionTimeoutMs = 300_000 });
         var request = new LeaseRequest { JoinedAt = joined.JoinedAt, After = 0, Attempts = 5, PauseMs = 600_000, PauseMsMax = 600_000 };

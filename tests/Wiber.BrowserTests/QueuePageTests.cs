@@ -4,6 +4,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
+using Wiber.Testing;
 using Wiber.Testing.Jobs;
 using static Microsoft.Playwright.Assertions;
 
@@ -23,6 +24,7 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
     {
         WiberClient client = Cluster.Client;
         await client.PublishAsync(Topic, [.. Enumerable.Range(0, 11).Select(i => OutgoingMessage.Text($"frame {i}"))]);
+        await client.EnsureQueueAsync(Queue, Topic);
         GroupAssignment joined = await client.JoinGroupAsync(
             Queue, "w1", new GroupJoin { Topics = [Topic], Queue = true, SessionTimeoutMs = 120_000 });
         var request = new LeaseRequest

@@ -213,6 +213,10 @@ public sealed class ConsoleTests : IAsyncLifetime
     {
         await SucceedAsync(null, "up");
         await SucceedAsync(string.Join('\n', Enumerable.Range(1, 100)), "send", "t");
+        if (pipeline.StartsWith("--queue", StringComparison.Ordinal))
+        {
+            await SucceedAsync(null, "queue", "create", "g", "--topic", "t", "--run-existing");
+        }
 
         ProgramRun run = await RunPipelineAsync($"receive t {pipeline}");
 

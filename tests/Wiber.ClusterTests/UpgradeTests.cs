@@ -5,6 +5,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
+using Wiber.Client.Consuming;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 using Wiber.Testing;
@@ -103,6 +104,25 @@ public sealed class UpgradeTests
             ["ledger: archived, logged", "compact: new", "paused queue: first, last", "restricted token: read"],
             await TeamSampleData.ReadAsync(cluster.Client));
         Assert.Equal(("next year", "poison", 2), await WorkerSampleData.ReadAsync(cluster.Client));
+    }
+
+    [Fact]
+    public async Task A_stored_queue_without_a_policy_runs_with_one_name_and_can_be_given_a_policy()
+    {
+        await using TestCluster cluster =
+            await TestCluster.StartAsync(nodes: 1, prepare: config => UnpackAsync("0.7.0", "folder.zip", config.Nodes[0].DataDirectory));
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        WiberClient client = cluster.Client;
+        await client.ResumeGroupAsync("team-queue");
+
+        await using GroupConsumer worker = await GroupConsumer.JoinQueueAsync(client, "team-queue");
+        await using IAsyncEnumerator<Message> jobs = worker.ReceiveAsync(deadline.Token).GetAsyncEnumerator();
+        Assert.True(await jobs.MoveNextAsync());
+        Assert.Equal(("first", null), (jobs.Current.GetText(), (await client.GetGroupAsync("team-queue")).Jobs!.Policy));
+
+        Assert.Equal("team.tasks", (await client.AlterQueueAsync("team-queue", new() { Attempts = 3 })).Topic);
+        Assert.True(await jobs.MoveNextAsync());
+        Assert.Equal("last", jobs.Current.GetText());
     }
 
     [Theory]

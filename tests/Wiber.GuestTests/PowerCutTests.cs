@@ -22,6 +22,7 @@ public sealed class PowerCutTests(Guests guests, ITestOutputHelper output)
             touch unsynced; sync
             {Start}
             wiber topics create jobs --partitions 3
+            wiber queue create workers --topic jobs --attempts 0 --time-limit 0
             wiber topics create undecided
             """);
 

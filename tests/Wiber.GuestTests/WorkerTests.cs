@@ -19,7 +19,8 @@ public sealed class WorkerTests(Guests guests, ITestOutputHelper output)
             + Guest.Quote($"$ErrorActionPreference = 'Stop'\n{Guide.Jobs.Block("Install and schedule")}"));
         await guest.RunAsync("""
             (umask 077; wiber token create slow --role write --topic slow --group slow > slow.token)
-            sudo wiber worker install slow slow --queue slow --shutdown-grace 5m --token-file slow.token -- ./slow
+            wiber queue create slow
+            sudo wiber worker install slow --shutdown-grace 5m --token-file slow.token -- ./slow
             wiber send slow job
             """);
         await guest.EventuallyAsync("cat slow.log");

@@ -238,6 +238,7 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
         await SendAsync(A, topic, "2");
         await A.PublishAsync(topic, OutgoingMessage.Text("tomorrow") with { Delay = TimeSpan.FromDays(1) });
         await CommitAsync(A, topic, 1);
+        await A.EnsureQueueAsync($"{topic}-queue", topic);
         GroupConsumer worker = await GroupConsumer.JoinAsync(A, $"{topic}-queue", new() { Topics = [topic], Queue = true });
         await using (worker)
         await using (IAsyncEnumerator<Message> jobs = worker.ReceiveAsync().GetAsyncEnumerator())

@@ -58,7 +58,8 @@ Describe 'A handler, three times in a row and three times in parallel' -Skip:$Is
         # Jobs with the same key run one at a time, and reuse the runspace that finished last.
         $name = "b$(New-Guid)"
         $sent = 'x', 'x', 'x' | Send-WiberMessage $name -Key same -PassThru
-        $null = Register-WiberHandler $name ([scriptblock]::Create($Code)) -Queue $name -Attempts 1 -Parallel 2
+        New-PlainQueue $name
+        $null = Register-WiberHandler $name ([scriptblock]::Create($Code)) -Attempts 1 -Parallel 2
         $jobs = @(
             $sent | Wait-WiberJob $name -Timeout 60
             'x', 'x', 'x' | Send-WiberMessage $name -PassThru | Wait-WiberJob $name -Timeout 60

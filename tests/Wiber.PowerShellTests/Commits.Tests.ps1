@@ -213,15 +213,16 @@ Describe 'A consumer' {
         $misspelled = @{ Topic = 'ordres'; $_ = $from.Group }
         { Receive-WiberMessage @misspelled -ErrorAction Stop | Out-Null } | Should -Throw -ErrorId 'UnknownTopic,*'
         Get-WiberConsumerGroup "$($from.Group)*" | Should -BeNullOrEmpty
-        Receive-WiberMessage @misspelled -Wait -Timeout 100ms -ErrorAction Stop | Out-Null
+        if ($_ -eq 'Group') { Receive-WiberMessage @misspelled -Wait -Timeout 100ms -ErrorAction Stop | Out-Null }
     }
 
-    It 'finds the topic of a declared queue that has no job yet' {
+    It 'finds the topic of a queue that has no job yet' {
         New-WiberQueue unused | Out-Null
         Receive-WiberMessage unused -Queue unused -ManualCommit -ErrorAction Stop | Should -BeNullOrEmpty
     }
 
     It 'leaves a job whose block wrote an error' {
+        New-PlainQueue $from.Group orders
         { Receive-WiberMessage orders -Queue $from.Group | Save-Reported -ErrorAction SilentlyContinue } |
             Should -Throw '*orders`[0`]@3*wrote an error: down*-ErrorAction Ignore*' -ErrorId 'NotCommitted,*'
         (Receive-WiberMessage orders -Queue $from.Group -ManualCommit).Offset | Should -Be 3, 4, 5

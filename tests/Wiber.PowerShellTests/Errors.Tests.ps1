@@ -260,7 +260,8 @@ Describe 'Binding' {
 
     Context 'A piped object' {
         BeforeAll {
-            $handlers = 'first', 'second' | ForEach-Object { Get-WiberTopic jobs | Register-WiberHandler -ScriptBlock { throw } -Queue $_ -Attempts 1 }
+            New-PlainQueue first, second jobs
+            $handlers = 'first', 'second' | ForEach-Object { Register-WiberHandler $_ { throw } -Attempts 1 }
             Wait-Until { @((Get-WiberConsumerGroup first, second).Dead -eq 1).Count -eq 2 } 'the dead letters' 120
             Get-WiberTopic jobs | Get-WiberHandler | Unregister-WiberHandler
             $null = New-WiberTopic two -Partitions 2
@@ -291,7 +292,7 @@ Describe 'Binding' {
 
         It 'selects <Expected> in <Line>' -ForEach @(
             @{ Line = 'Get-WiberCluster | Get-WiberNode'; Expected = 'n1' }
-            @{ Line = '$cluster, "two" | Get-WiberTopic | Where-Object Topic -Match "^(jobs|two)"'; Expected = 'jobs jobs.dead two two' }
+            @{ Line = '$cluster, "two" | Get-WiberTopic | Where-Object Topic -Match "^(jobs|two)"'; Expected = 'jobs jobs.dead jobs.job-output two two' }
             @{ Line = '$cluster | Get-WiberTopic -Topic { "two" }'; Expected = 'two' }
             @{ Line = 'Get-WiberTopic jobs | Get-WiberConsumerGroup'; Expected = 'first second' }
             @{ Line = 'Get-WiberConsumerGroup readers | Get-WiberTopic'; Expected = 'two' }

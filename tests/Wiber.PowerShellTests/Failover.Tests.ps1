@@ -141,6 +141,7 @@ Describe 'Without a majority' {
 
     It 'ends a read of a <_> that does not wait' -ForEach 'Group', 'Queue' {
         $from = @{ Topic = "stalled-$_"; $_ = "stalled-$_" }
+        if ($from.Queue) { New-PlainQueue $from.Queue }
         Send-WiberMessage $from.Topic 1
         try {
             $failed = {

@@ -67,6 +67,10 @@ BeforeAll {
             Remove-WiberTopic reports -Confirm:$false -ErrorAction Ignore
         }
 
+        if ($Code -match '(Register-WiberHandler|-Queue) (shipping|screening|labeling)') {
+            $null = New-WiberQueue $Matches[2] -Topic orders -RunExisting -WarningAction Ignore
+        }
+
         if ($Code -match '(shop|local)/') {
             Remove-Item shop, local -Recurse -Force -ErrorAction Ignore
             if ($Name -ne 'New-WiberCluster') {
@@ -101,7 +105,8 @@ BeforeAll {
             }
         }
         elseif ($Name -like '*-WiberJob') {
-            Register-WiberHandler videos -Queue render -Attempts 1 {
+            New-PlainQueue render videos
+            Register-WiberHandler render -Attempts 1 {
                 if ($_.Payload -eq 'bad') { throw 'no codec' } elseif ($_.Payload -eq 'later') { $_.Postpone('1h') }
             } | Out-Null
             'bad' | Send-WiberMessage videos -PassThru | Wait-WiberJob render -Timeout 60 | Out-Null
@@ -204,7 +209,7 @@ Describe 'An example' {
         }
         finally {
             $env:WIBER_CONFIG = $null
-            Get-WiberHandler videos, paths, reports, squares, '(problems)' | Unregister-WiberHandler
+            Get-WiberHandler videos, inspect, reports, squares, '(problems)' | Unregister-WiberHandler
             if (Test-Path node/cluster.toml) {
                 Stop-WiberNode n1 -Force -Config node/cluster.toml
                 Remove-Item node -Recurse -Force

@@ -31,7 +31,7 @@ $pages = @{
     powershell      = @{
         Fill  = @{ NAME = 'Get-WiberNode'; '10.0.0.1' = '127.0.0.1'; PSScriptRoot = 'PWD' }
         Setup = {
-            Add-Csv; Add-DeadJob orders audit; New-WiberQueue staff
+            Add-Csv; Add-DeadJob orders checks; New-WiberQueue staff
             'a', 'logs' | ForEach-Object { Send-WiberMessage $_ tea }
             $currency = 'EUR'
         }
@@ -200,7 +200,8 @@ function Enable-Token([string] $Create = 'wiber token create me --role admin --i
 
 function Add-DeadJob([string] $Topic, [string] $Queue, [string] $Id = (New-Guid), [string] $Payload = 'tea') {
     Send-WiberMessage $Topic $Payload -Key ana -Id $Id
-    $null = Invoke-Step "wiber run $Topic --queue $Queue --attempts 1 --max 1 -- false" -Language sh
+    if (-not (Get-WiberQueue $Queue -ErrorAction Ignore)) { $null = New-WiberQueue $Queue -Topic $Topic -RunExisting }
+    $null = Invoke-Step "wiber queue run $Queue --attempts 1 --max 1 -- false" -Language sh
     Get-WiberJob $Queue -State Dead
 }
 

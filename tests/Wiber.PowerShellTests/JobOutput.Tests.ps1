@@ -4,8 +4,9 @@ BeforeAll {
     Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
     $cluster = Start-ScenarioCluster -Nodes 1
     Push-Location $TestDrive
-    $null = Register-WiberHandler kept -Queue kept -KeepOutput -Attempts 1 { & ([scriptblock]::Create($_.Payload)) }
-    $null = Register-WiberHandler plain -Queue plain -Attempts 1 { & ([scriptblock]::Create($_.Payload)) }
+    New-PlainQueue kept, plain, limited, doomed, denied, typo, earlier, logged
+    $null = Register-WiberHandler kept -KeepOutput -Attempts 1 { & ([scriptblock]::Create($_.Payload)) }
+    $null = Register-WiberHandler plain -Attempts 1 { & ([scriptblock]::Create($_.Payload)) }
 
     function Invoke-Job {
         param([scriptblock] $Code, [string] $Queue = 'kept')
@@ -162,7 +163,7 @@ Describe 'Kept output' {
     }
 
     It 'survives a time limit during <_>' -ForEach 'Start-Sleep 60', '[Threading.Thread]::Sleep(20000)' {
-        $null = Register-WiberHandler limited -Queue limited -KeepOutput -Attempts 1 -TimeLimit 2s (
+        $null = Register-WiberHandler limited -KeepOutput -Attempts 1 -TimeLimit 2s (
             [scriptblock]::Create("[pscustomobject] @{ Host = 'db1' }; 'connecting'; $_"))
         $job = Invoke-Job { } limited
         Unregister-WiberHandler limited
@@ -215,7 +216,7 @@ Describe 'A script block' {
         Set-Content lock.sh 'exec 9> $1; flock 9; (while [ -e $1 ]; do sleep 0.1; done) & wait'
         $worker = Start-Job -ArgumentList (Get-ModulePath), $cluster.Config -WorkingDirectory $TestDrive {
             Import-Module $args[0]
-            Register-WiberHandler doomed -Queue doomed -Config $args[1] {
+            Register-WiberHandler doomed -Config $args[1] {
                 Start-Process sh 'lock.sh', $_.Payload -RedirectStandardOutput out -RedirectStandardError err
                 Start-Sleep 2
                 if ($_.Payload -eq 'running') { New-Item killed; Stop-Process $PID -Force }
@@ -312,14 +313,14 @@ Describe 'The record of a job' {
         $sent = 1..3 | Send-WiberMessage denied -PassThru
         Receive-WiberMessage denied -Queue denied -MaxMessages 1 | Deny-WiberMessage -Reason first
         Receive-WiberMessage denied -Queue denied -MaxMessages 1 -ManualCommit | ForEach-Object { $_.FailPermanently('second') }
-        $null = Register-WiberHandler denied -Queue denied { $_.FailPermanently('third') }
+        $null = Register-WiberHandler denied { $_.FailPermanently('third') }
         $sent | Wait-WiberJob denied -Timeout 60 | ForEach-Object { "$($_.State) $($_.Attempts) $($_.LastError)" } |
             Should -Be 'Dead 1 first', 'Dead 1 second', 'Dead 1 third'
         (Get-WiberHandler denied).Handled | Should -Be 0
     }
 
     It 'is reported by every form of Wait-WiberJob while the job is retried' {
-        $null = Register-WiberHandler typo -Queue typo -Pause 1h { Get-Itme }
+        $null = Register-WiberHandler typo -Pause 1h { Get-Itme }
         Send-WiberMessage typo x -Id a -Key k
         foreach ($form in @{ All = $true }, @{ Id = 'a' }, @{ Key = 'k' }, @{ Topic = 'typo'; Offset = 0 }) {
             Wait-WiberJob typo @form -Timeout 60 3>&1 | Select-Object -First 1 | Should -BeLike '*Get-Itme*'
@@ -329,9 +330,9 @@ Describe 'The record of a job' {
     It 'is logged by a foreground worker with the time and the job, after the table of an earlier handler' {
         Send-WiberMessage logged x
         $lines = Invoke-PowerShell "Import-Module '$(Get-ModulePath)'; Connect-WiberCluster -Config '$($cluster.Config)'
-            Register-WiberHandler earlier -Queue earlier { }
+            Register-WiberHandler earlier { }
             [Console]::WriteLine('registered')
-            Register-WiberHandler logged -Queue logged -Wait { 'a', 'b' -join [char] 10; Invoke-Expression 'Set-Variable x -WhatIf' }" 2>&1
+            Register-WiberHandler logged -Wait { 'a', 'b' -join [char] 10; Invoke-Expression 'Set-Variable x -WhatIf' }" 2>&1
         $lines -match '\d\d:\d\d:\d\d.* logged@0 [ab]$' | Should -HaveCount 2
         "$lines" | Should -Match 'earlier +Running.*registered'
     }

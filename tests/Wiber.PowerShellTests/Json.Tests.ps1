@@ -33,7 +33,7 @@ Describe 'Declared JSON' {
         { Receive-WiberMessage $topic | ForEach-Object { $_.Payload.Customer } }
         { Get-WiberMessage $topic | ForEach-Object { $_.Payload.Customer } }
         { Receive-WiberMessage $topic -Group "g$topic" | ForEach-Object { $_.Payload.Customer } }
-        { Receive-WiberMessage $topic -Queue "q$topic" -MaxMessages 2 -Timeout 60 | ForEach-Object { $_.Payload.Customer } }
+        { New-PlainQueue "q$topic" $topic; Receive-WiberMessage $topic -Queue "q$topic" -MaxMessages 2 -Timeout 60 | ForEach-Object { $_.Payload.Customer } }
     ) {
         $topic = "t$(New-Guid)"
         Send-WiberMessage $topic @{ Customer = 'ana' }
@@ -41,9 +41,10 @@ Describe 'Declared JSON' {
         (& $_) | Should -Be ana, ben
     }
 
-    It 'is an object in a handler with -<_>, and in its dead letter' -Tag Isolated -ForEach 'Group', 'Queue' {
+    It 'is an object in a handler of a <_>, and in its dead letter' -Tag Isolated -ForEach 'Group', 'Queue' {
         $topic = "t$(New-Guid)"
-        $member = @{ $_ = $topic }
+        $member = $_ -eq 'Group' ? @{ Group = $topic } : @{ }
+        if ($_ -eq 'Queue') { New-PlainQueue $topic }
         Send-WiberMessage $topic @{ Customer = 'ana' }
         Register-WiberHandler $topic { throw "for $($_.Payload.Customer) in $($_.Payload)" } @member -Attempts 1 |
             Wait-WiberConsumerGroup -Timeout 2m

@@ -403,8 +403,9 @@ Describe 'A changed message' {
         New-WiberTopic replies | Out-Null
         $address = @{ 'reply-to' = 'replies'; 'correlation-id' = 1 }
         Send-WiberMessage asked secret -Headers $address
-        Register-WiberHandler asked-again { Send-WiberReply 1 } -Queue replying | Out-Null
-        Register-WiberHandler asked { throw 'no' } -Queue asked -Attempts 1 | Wait-WiberConsumerGroup -Timeout 2m -ErrorAction Stop
+        New-PlainQueue asked, asked-again
+        Register-WiberHandler asked-again { Send-WiberReply 1 } | Out-Null
+        Register-WiberHandler asked { throw 'no' } -Attempts 1 | Wait-WiberConsumerGroup -Timeout 2m -ErrorAction Stop
         Unregister-WiberHandler asked
         $letter = Get-WiberDeadLetter asked.dead
         $letter.Payload = 'x'

@@ -19,8 +19,9 @@ Describe 'wiber run' -Skip:$IsWindows {
         function Invoke-Job {
             param([string] $Payload, [string[]] $Command)
             $name = "p$(New-Guid)"
+            New-PlainQueue $name
             $sent = Send-WiberMessage $name $Payload -PassThru
-            $null = & $program @prefix run $name --queue $name --max 1 --attempts 1 --request-timeout 60 --config $cluster.Config '--' @Command 2>&1
+            $null = & $program @prefix queue run $name --stdin --max 1 --attempts 1 --request-timeout 60 --config $cluster.Config '--' @Command 2>&1
             $sent | Wait-WiberJob $name -Timeout 60
         }
     }

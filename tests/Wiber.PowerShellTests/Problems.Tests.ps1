@@ -18,8 +18,9 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
         }
 
         function Add-DeadJob {
+            New-PlainQueue export exports
             Send-WiberMessage exports start
-            & $program @prefix run exports --queue export --attempts 1 --max 1 --config $cluster.Config '--' false 2>$null
+            & $program @prefix queue run export --attempts 1 --max 1 --config $cluster.Config '--' false 2>$null
         }
 
         function Get-Problem {
@@ -64,13 +65,15 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
         $null = New-WiberSchedule nightly '0 2 * * *' reports start
         Start-Terminal monitor monitor
         Start-Terminal gateway gateway, --port, $ports.Port
-        Start-Terminal render ('run', 'videos', '--queue', 'render' + $handler)
+        New-PlainQueue render videos
+        Start-Terminal render ('queue', 'run', 'render' + $handler)
         Start-Terminal billing ('run', 'orders', '--group', 'billing' + $handler)
         Wait-Until { (tmux -S $socket capture-pane -p -t monitor) -match '3/3 up' } 'the monitor'
         tmux -S $socket send-keys -t monitor '!'
         Wait-Until { (tmux -S $socket capture-pane -p -t gateway) -match 'http://' } 'the gateway'
-        Wait-Until { @(Get-WiberConsumerGroup).Count -eq 2 } 'the consumers'
-        & $program @prefix run letters --queue mail --max 1 --config $cluster.Config '--' true
+        Wait-Until { @(Get-WiberConsumerGroup | Where-Object MemberCount).Count -eq 2 } 'the consumers'
+        New-PlainQueue mail letters
+        & $program @prefix queue run mail --max 1 --config $cluster.Config '--' true
 
         # A worker that never sends a heartbeat has crashed.
         $join = '{"topics":["letters"],"queue":true,"sessionTimeoutMs":1000}'
@@ -119,7 +122,7 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
         $null = Connect-WiberNode $sick
         Send-WiberMessage reports again
         $null = Resume-WiberSchedule nightly
-        Start-Terminal mail ('run', 'letters', '--queue', 'mail' + $handler)
+        Start-Terminal mail ('queue', 'run', 'mail' + $handler)
         $null = & $program @prefix backup (New-Item $backups -ItemType Directory) --keep 1 --scheduled --config $cluster.Config
         Wait-Problem @()
     }

@@ -3,6 +3,7 @@
 BeforeAll {
     Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
     $cluster = Start-ScenarioCluster -Nodes 1
+    New-PlainQueue serial, throttled, paused, shared, reloaded, steered, early, single, doomed, located, exited, notified
 }
 
 AfterAll {
@@ -50,22 +51,22 @@ Describe 'Receive-WiberMessage -Queue' {
 }
 
 Describe 'Register-WiberHandler' {
-    It 'shares one partition between handlers with -Queue and -Parallel' -Tag InProcess {
+    It 'shares one partition between handlers of a queue with -Parallel' -Tag InProcess {
         # No job can finish until three run at once.
         $arrived = [System.Threading.CountdownEvent]::new(3)
         $job = { $null = ($using:arrived).Signal(); if (-not ($using:arrived).Wait(30000)) { throw 'alone' } }
-        Register-WiberHandler shared $job -Queue shared -Parallel 2 | Out-Null
-        Register-WiberHandler shared $job -Queue shared -Member second | Out-Null
+        Register-WiberHandler shared $job -Parallel 2 | Out-Null
+        Register-WiberHandler shared $job -Member second | Out-Null
         1..3 | Send-WiberMessage shared
         Wait-Until { (Get-WiberHandler shared).Handled -join ',' -eq '2,1' } -For 'three jobs at once'
     }
 
-    It 'warns that a handler without a partition is idle, and mentions -Queue' {
+    It 'warns that a handler without a partition is idle, and mentions queues' {
         Send-WiberMessage crowded 1
         Register-WiberHandler crowded { } -Group crowded -WarningVariable first | Out-Null
         Register-WiberHandler crowded { } -Group crowded -Member second -WarningVariable second -WarningAction SilentlyContinue | Out-Null
         $first | Should -BeNullOrEmpty
-        @($second -match 'use -Queue') | Should -HaveCount 1
+        @($second -match 'use a queue') | Should -HaveCount 1
     }
 }
 
@@ -73,7 +74,7 @@ Describe 'Receive-WiberMessage -Group' {
     It 'leaves the group if a warning of its join stops the pipeline' {
         Send-WiberMessage halted 1
         Register-WiberHandler halted { } -Group halted -Member owner | Out-Null
-        { Receive-WiberMessage halted -Group halted -SessionTimeout 5m -WarningAction Stop 3>$null | Out-Null } | Should -Throw '*use -Queue*'
+        { Receive-WiberMessage halted -Group halted -SessionTimeout 5m -WarningAction Stop 3>$null | Out-Null } | Should -Throw '*use a queue*'
         (Get-WiberConsumerGroup halted).Members.Member | Should -Be owner
     }
 }
@@ -81,6 +82,7 @@ Describe 'Receive-WiberMessage -Group' {
 Describe 'A dry run' {
     BeforeAll {
         1..3 | Send-WiberMessage rehearsed
+        New-PlainQueue dry-Queue, forced, walked, hidden rehearsed
     }
 
     It 'shows the unfinished messages of a <_>, and commits none' -ForEach 'Group', 'Queue' {
@@ -91,7 +93,7 @@ Describe 'A dry run' {
         function Invoke-Job { [CmdletBinding(SupportsShouldProcess)] param([Parameter(ValueFromPipeline)] $Job) process { $Job } }
 
         Receive-WiberMessage @from | Send-WiberMessage unsent -WhatIf
-        Get-WiberConsumerGroup "dry-$_*" | Should -BeNullOrEmpty
+        if ($_ -eq 'Group') { Get-WiberConsumerGroup "dry-$_*" | Should -BeNullOrEmpty }
         (Receive-Committed @from -MaxMessages 1).Payload | Should -Be 1
         $runs = { Invoke-Nightly -WhatIf },
             { Invoke-Nightly | Invoke-Job -WhatIf },
@@ -104,7 +106,8 @@ Describe 'A dry run' {
             (& $run).Payload | Should -Be 2, 3 -Because $run
         }
 
-        { Register-WiberHandler @from { Invoke-Job -WhatIf } -ErrorAction Stop } | Should -Throw '*would commit*'
+        $worker = $from.Queue ? @{ Topic = $from.Queue } : $from
+        { Register-WiberHandler @worker { Invoke-Job -WhatIf } -ErrorAction Stop } | Should -Throw '*would commit*'
         @(Receive-WiberMessage @from | ForEach-Object { if ($real) { Invoke-Job -WhatIf } else { Invoke-Job $_ -WhatIf:$false } }) |
             Should -HaveCount 2
         Invoke-Nightly -WhatIf | Should -BeNullOrEmpty
@@ -164,6 +167,7 @@ Describe 'A dry run' {
 Describe 'A declined confirmation' {
     It 'leaves its message and the later ones unfinished' {
         1..3 | Send-WiberMessage confirmed
+        New-PlainQueue caller, piped, nested, real confirmed
         $script = Join-Path $TestDrive 'confirm.ps1'
         Set-Content $script "Import-Module '$(Get-ModulePath)'; Connect-WiberCluster -Config '$($cluster.Config)'", {
             function Invoke-Job {
@@ -197,7 +201,8 @@ Describe 'A declined confirmation' {
 Describe 'Wait-WiberConsumerGroup' {
     It 'waits until the messages of a <_> are committed or dead-lettered' -Tag InProcess -ForEach 'Group', 'Queue' {
         $name = "awaited-$_"
-        $consumers = @{ $_ = $name }
+        $consumers = $_ -eq 'Group' ? @{ Group = $name } : @{ }
+        if ($_ -eq 'Queue') { New-PlainQueue $name }
         $release = [Threading.ManualResetEventSlim]::new()
         $handler = Register-WiberHandler $name { $null = ($using:release).Wait(60000); 1 / $_.Offset } @consumers -Attempts 1
         1..3 | Send-WiberMessage $name
@@ -220,7 +225,7 @@ Describe 'Wait-WiberConsumerGroup' {
         $waiting = Start-Pipeline $cluster.Config '(Wait-WiberConsumerGroup late -Timeout 1m -PassThru).Group'
         Wait-Until { $waiting.Shell.Streams.Progress.ReadAll().Activity -contains 'Waiting for group late' } -For 'progress'
         Send-WiberMessage late 1
-        Receive-WiberMessage late -Queue late | Out-Null
+        Receive-WiberMessage late -Group late | Out-Null
         Wait-Until { $waiting.Output -contains 'late' } -For 'the group'
         Stop-Pipeline $waiting | Out-Null
     }
@@ -229,7 +234,7 @@ Describe 'Wait-WiberConsumerGroup' {
 Describe 'Import-Module -Force' {
     It 'names the handlers that it stops' {
         $reload = "Import-Module '$(Get-ModulePath)' -Force"
-        $session = Start-Pipeline $cluster.Config "Register-WiberHandler reloaded { } -Queue reloaded; $reload; $reload"
+        $session = Start-Pipeline $cluster.Config "Register-WiberHandler reloaded { } ; $reload; $reload"
         Wait-Until { $session.Running.IsCompleted } -For 'the import' -Seconds 60
         @($session.Shell.Streams.Warning.Message) -like '*stops the handlers*: reloaded.*' | Should -HaveCount 1
         Stop-Pipeline $session | Out-Null
@@ -239,7 +244,7 @@ Describe 'Import-Module -Force' {
 Describe 'A job' {
     It 'is postponed without using an attempt, retried now, and cancelled while it runs' -Tag Isolated {
         $runs = Join-Path $TestDrive 'runs'
-        Register-WiberHandler steered -Queue steered -SessionTimeout 2m {
+        Register-WiberHandler steered -SessionTimeout 2m {
             Add-Content $using:runs $_.Attempt
             if (@(Get-Content $using:runs).Count -eq 1) { return $_.Postpone('1h') }
             Start-Sleep 600
@@ -266,11 +271,9 @@ Describe 'A job' {
     It 'is no success before the first worker, when dead, or when sent again after a cancel' {
         $sent = Send-WiberMessage early first -Id first -PassThru
         { $sent | Wait-WiberJob early -Timeout 300ms -ErrorAction Stop } | Should -Throw '*did not end*'
-        $null = Invoke-RestMethod ([uri]::new((Get-WiberNode).Uri, '/v1/groups/early/limit')) -Method Post -Body '{"maxRunning":1}' -NoProxy
         { Wait-WiberJob early -Id first -Timeout 300ms -ErrorAction Stop } | Should -Throw '*did not end*'
-        Get-WiberJob early 3>&1 | Should -BeLike '*until its first worker*'
 
-        Register-WiberHandler early -Queue early -Attempts 1 { throw 'no' } | Out-Null
+        Register-WiberHandler early -Attempts 1 { throw 'no' } | Out-Null
         (Wait-WiberJob early -All -Timeout 60).State | Should -Be Dead
         Unregister-WiberHandler early
         Wait-WiberJob early -All -Timeout 60 | Stop-WiberJob
@@ -287,7 +290,7 @@ Describe 'A job' {
     }
 
     It 'selects only itself, is found by -Id and -Key, and shows its error in 80 columns' {
-        Register-WiberHandler single -Queue single -Attempts 1 { if ("$_" -ne 1) { throw "no account for row $_" } } | Out-Null
+        Register-WiberHandler single -Attempts 1 { if ("$_" -ne 1) { throw "no account for row $_" } } | Out-Null
         $job = (1..4 | Send-WiberMessage single -Id { "id$_" } -Key { $_ % 2 } -PassThru | Wait-WiberJob single -Timeout 60)[1]
         Unregister-WiberHandler single
 
@@ -308,7 +311,7 @@ Describe 'A job' {
 
     It 'is listed once, even if the pipeline retries it and it dies again' -Tag InProcess {
         1..1001 | Send-WiberMessage doomed
-        Register-WiberHandler doomed -Queue doomed -Attempts 1 { throw } | Wait-WiberConsumerGroup -Timeout 2m
+        Register-WiberHandler doomed -Attempts 1 { throw } | Wait-WiberConsumerGroup -Timeout 2m
         $listed = Get-WiberJob doomed -State Dead | ForEach-Object {
             $_
             if ($_.Offset -eq 0) { $null = $_ | Restart-WiberJob -PassThru | Wait-WiberJob -Timeout 60 }
@@ -331,7 +334,7 @@ Describe 'A job' {
 
     It 'has the script, the line and standard error in its last error' -Skip:$IsWindows {
         $block = { sh -c 'echo no price >&2; exit 3' }
-        Register-WiberHandler located $block -Queue located -Attempts 1 | Out-Null
+        Register-WiberHandler located $block -Attempts 1 | Out-Null
         $jobs = 1..5 | Send-WiberMessage located -PassThru | Wait-WiberJob located -Timeout 60
 
         $jobs[0].LastError | Should -BeLike "*exit code: 3*Queues.Tests.ps1: line $($block.StartPosition.StartLine)`nLast output:`nno price"
@@ -347,7 +350,7 @@ Describe 'A job' {
             if ($_.Payload -eq 'script') { & $using:called }
             else { try { Exit-Job } finally { & $using:called } }
         }
-        Register-WiberHandler exited $block -Queue exited -Attempts 1 | Out-Null
+        Register-WiberHandler exited $block -Attempts 1 | Out-Null
         $jobs = 'function', 'script' | Send-WiberMessage exited -PassThru | Wait-WiberJob exited -Timeout 60 | Sort-Object Offset
         Unregister-WiberHandler exited
 
@@ -357,7 +360,7 @@ Describe 'A job' {
 
     It 'notifies its program before the kill, and does not continue after it' -Tag Isolated -Skip:$IsWindows {
         $file = Join-Path $TestDrive 'notified'
-        Register-WiberHandler notified -Queue notified -ShutdownGrace 0 {
+        Register-WiberHandler notified -ShutdownGrace 0 {
             try {
                 sh -c 'trap "echo saving; sleep 0.1; echo saved >&2; echo term >> $0; exit 0" TERM; : > $0; sleep 60 & wait' $using:file
                 [IO.File]::AppendAllText($using:file, "continued`n")

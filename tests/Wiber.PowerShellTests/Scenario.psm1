@@ -196,6 +196,16 @@ function Start-Pipeline {
     [pscustomobject]@{ Shell = $shell; Output = $output; Running = $running }
 }
 
+# Declares queues for scenarios whose subject is not the policy. They run their topic's existing messages, and leave the attempts,
+# the time limit and the output to each worker.
+function New-PlainQueue {
+    param([string[]] $Name, [string] $Topic)
+    foreach ($queue in $Name) {
+        $null = New-WiberQueue $queue -Topic ($Topic ? $Topic : $queue) -RunExisting -Attempts 0 -Pause 1s -LongestPause 1m -TimeLimit 0 `
+            -KeepOutput:$false -WhatIf:$false -ErrorAction Stop -WarningAction Ignore @args
+    }
+}
+
 # Returns the messages of a group or queue, after a pipeline has taken and committed each one.
 function Receive-Committed {
     $messages = Receive-WiberMessage @args | ForEach-Object { $_ }

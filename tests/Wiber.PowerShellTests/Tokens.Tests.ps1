@@ -154,8 +154,9 @@ Describe 'A token from a vault' -Tag NotOnWine {
         $previous, $env:WIBER_TOKEN_FILE = $env:WIBER_TOKEN_FILE, (Join-Path $folder old)
         try {
             Connect-WiberCluster -Config $file
+            New-PlainQueue rotated rotated @admin
             $first = Send-WiberMessage rotated 1 -PassThru @admin
-            Register-WiberHandler rotated -Queue rotated -Attempts 1 { Send-WiberMessage rotated.out $_.Payload }
+            Register-WiberHandler rotated -Attempts 1 { Send-WiberMessage rotated.out $_.Payload }
             ($first | Wait-WiberJob rotated -Timeout 60 @admin).State | Should -Be Done
             Move-Item (Join-Path $folder new) $env:WIBER_TOKEN_FILE -Force
             Revoke-WiberToken rotated-old @admin

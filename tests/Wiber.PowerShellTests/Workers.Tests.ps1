@@ -14,6 +14,7 @@ Describe 'A worker' {
     BeforeEach {
         $name = "w$(New-Guid)"
         $from = @{ Topic = $name; Queue = $name }
+        New-PlainQueue $name
         $sent = 1..4 | Send-WiberMessage $name -PassThru
 
         # Waits for the jobs, and returns the handler's output.
@@ -29,7 +30,7 @@ Describe 'A worker' {
 
     It 'runs its initialization once in each runspace' -Tag InProcess {
         $prefix = 'job'
-        Register-WiberHandler @from -Parallel 2 -Attempts 1 { Write-Verbose "$(Get-Label)$separator$_" } -InitializationScript {
+        Register-WiberHandler $name -Parallel 2 -Attempts 1 { Write-Verbose "$(Get-Label)$separator$_" } -InitializationScript {
             function Get-Label { $using:prefix }
             Write-Output 'init'
             $separator = '-'
@@ -39,19 +40,19 @@ Describe 'A worker' {
     }
 
     It 'keeps global and script variables, and inherits -Verbose' -Tag InProcess {
-        Register-WiberHandler @from -Attempts 1 -Verbose 4>$null { Write-Verbose "$((++$global:a))$((++$script:b))" }
+        Register-WiberHandler $name -Attempts 1 -Verbose 4>$null { Write-Verbose "$((++$global:a))$((++$script:b))" }
         (Receive-Output) -match '^\d+$' | Should -Be 11, 22, 33, 44
     }
 
     It 'does not join its queue after the initialization <_>' -Tag Isolated -ForEach { throw 'no login' }, { exit 2 }, { Import-Module ./missing.psm1 } {
         $script = $_
-        { Register-WiberHandler @from { } -InitializationScript $script } | Should -Throw -ErrorId 'InitializationFailed*'
+        { Register-WiberHandler $name { } -InitializationScript $script } | Should -Throw -ErrorId 'InitializationFailed*'
         Get-WiberConsumerGroup "$name*" | Should -BeNullOrEmpty
     }
 
     It 'ends without failing a job if a replacement runspace cannot be initialized' -Tag InProcess {
         $state = @{ Release = [Threading.ManualResetEventSlim]::new() }
-        Register-WiberHandler @from -Attempts 1 -TimeLimit 1s { ($using:state).Release.Wait() } -InitializationScript {
+        Register-WiberHandler $name -Attempts 1 -TimeLimit 1s { ($using:state).Release.Wait() } -InitializationScript {
             if (($using:state).Logins++) { throw 'expired' }
         }
         Wait-Until { (Get-WiberHandler).State -eq 'Failed' } -For 'the handler to end'
@@ -62,7 +63,7 @@ Describe 'A worker' {
 
     It 'ends without failing a job if the initialization of a replacement runspace hangs' -Tag InProcess {
         $state = @{ Release = [Threading.ManualResetEventSlim]::new() }
-        Register-WiberHandler @from -Attempts 1 -TimeLimit 1s { ($using:state).Release.Wait() } -InitializationScript {
+        Register-WiberHandler $name -Attempts 1 -TimeLimit 1s { ($using:state).Release.Wait() } -InitializationScript {
             if (($using:state).Logins++) { ($using:state).Release.Wait() }
         }
         Wait-Until { (Get-WiberHandler).State -eq 'Failed' } -For 'the handler to end' -Seconds 60
@@ -81,7 +82,7 @@ Describe 'A worker' {
         $table.Self = $table
         $object = [pscustomobject] @{ } | Add-Member ScriptMethod Work $block -PassThru
         $extended = @{ } | Add-Member ScriptMethod Work $block -PassThru
-        Register-WiberHandler @from -Parallel 2 -Attempts 1 {
+        Register-WiberHandler $name -Parallel 2 -Attempts 1 {
             $origin = 'handler'
             $using:block, $using:command, $using:table.List[0].Work, $using:table.Typed.Work | ForEach-Object { & $_ ana }
             'ana' | & $using:filter
@@ -96,22 +97,22 @@ Describe 'A worker' {
     It 'runs a block in a reference, a variable or a member of any object in its own runspace' -Tag InProcess {
         $origin, $block = 'session', { $origin }
         $holders = ([ref] { $origin }), [psvariable]::new('work', $block), ([object]::new() | Add-Member Value $block -PassThru)
-        Register-WiberHandler @from -Attempts 1 { $origin = 'handler'; foreach ($holder in $using:holders) { & $holder.Value } }
+        Register-WiberHandler $name -Attempts 1 { $origin = 'handler'; foreach ($holder in $using:holders) { & $holder.Value } }
         Receive-Output | Should -Be (@('handler') * 12)
     }
 
     It 'rejects a block in <_>' -Tag InProcess -ForEach '[Collections.Generic.HashSet[object]] @({ })', '[Tuple]::Create(1, { })', '[ValueTuple]::Create(1, { })',
         '[psvariable]::new("work", { }, "ReadOnly")' {
         $holder = Invoke-Expression "@{ Work = $_ }"
-        { Register-WiberHandler @from { $using:holder } -ErrorAction Stop } | Should -Throw '$using:holder has a script block*'
+        { Register-WiberHandler $name { $using:holder } -ErrorAction Stop } | Should -Throw '$using:holder has a script block*'
     }
 
     It 'rejects a closure, and the methods of a class' -Tag InProcess {
         $closure = @{ Work = { 1 }.GetNewClosure() }
-        { Register-WiberHandler @from { $using:closure } -ErrorAction Stop } | Should -Throw '$using:closure has a script block*'
+        { Register-WiberHandler $name { $using:closure } -ErrorAction Stop } | Should -Throw '$using:closure has a script block*'
         class Account { [void] Save() { } }
         $account = [Account]::new()
-        { Register-WiberHandler @from { $using:account } -ErrorAction Stop } | Should -Throw '*methods of class Account*'
+        { Register-WiberHandler $name { $using:account } -ErrorAction Stop } | Should -Throw '*methods of class Account*'
     }
 
     It 'ends without committing after <_>' -ForEach @(
@@ -123,17 +124,17 @@ Describe 'A worker' {
         { function Set-Row { [CmdletBinding(SupportsShouldProcess)] param() $PSCmdlet.ShouldProcess('row') }; Invoke-Expression 'Set-Row -WhatIf' }
     ) {
         $block = $_
-        { Register-WiberHandler @from $block -Attempts 1 -Parallel 2 -Wait } | Should -Throw '*would commit*'
+        { Register-WiberHandler $name $block -Attempts 1 -Parallel 2 -Wait } | Should -Throw '*would commit*'
         (Receive-Committed @from).Attempt | Should -Be 1, 1, 1, 1
     }
 
     It 'commits after a rehearsal that precedes the real call' {
-        Register-WiberHandler @from -Attempts 1 { Set-Variable done 1 -WhatIf; Set-Variable done 1; $done }
+        Register-WiberHandler $name -Attempts 1 { Set-Variable done 1 -WhatIf; Set-Variable done 1; $done }
         (Receive-Output) -eq 1 | Should -HaveCount 4
     }
 
     It 'commits after the rehearsal of a function' {
-        Register-WiberHandler @from -Attempts 1 {
+        Register-WiberHandler $name -Attempts 1 {
             function Set-Row { [CmdletBinding(SupportsShouldProcess)] param([string[]] $Id) $PSCmdlet.ShouldProcess($Id); Set-Variable row $Id }
             Set-Row "$_", b -WhatIf
             Set-Row "$_", b -Confirm:$false
@@ -143,7 +144,7 @@ Describe 'A worker' {
 
     It 'fails only the job whose parallel block ran a failed script' {
         Set-Content TestDrive:/odd.ps1 'exit $args[0] % 2'
-        Register-WiberHandler @from -Attempts 1 -Parallel 2 {
+        Register-WiberHandler $name -Attempts 1 -Parallel 2 {
             $script = Convert-Path TestDrive:/odd.ps1
             0, [int] "$_", 0 | ForEach-Object -ThrottleLimit 1 -Parallel { & $using:script $_ }
         }
@@ -157,14 +158,14 @@ Describe 'A worker' {
         @{ State = 'Done'; Block = { [CmdletBinding()] param() do { 1 | ForEach-Object { break } } while ($true); continue } }
     ) {
         Set-Content TestDrive:/stray.ps1 'continue'
-        Register-WiberHandler @from -Attempts 1 $Block
+        Register-WiberHandler $name -Attempts 1 $Block
         $jobs = $sent | Wait-WiberJob $name -Timeout 60
         $jobs.State | Should -Be (@($State) * 4)
         "$($jobs[0].LastError)" | Should -BeLike ($State -eq 'Dead' ? '*outside a loop*line*' : '')
     }
 
     It 'reports a failed Start-Process, whatever the text of its error' {
-        Register-WiberHandler @from -Attempts 1 {
+        Register-WiberHandler $name -Attempts 1 {
             # Linux needs no proxy for Start-Process, so the block installs it in another runspace.
             $shell = [powershell]::Create()
             [Wiber.PowerShell.ModuleCleanup].Assembly.GetType('Wiber.PowerShell.Handlers.StartProcessProxy')::Define($shell.Runspace)
@@ -183,7 +184,7 @@ Describe 'A worker' {
     ) {
         $modules = {
             function Get-Inner([hashtable] $From) { Receive-WiberMessage @From }
-            function Start-Inner([hashtable] $From) { Register-WiberHandler @From { } }
+            function Start-Inner([hashtable] $From) { Register-WiberHandler $From.Queue { } }
         }, { function Get-Outer([hashtable] $From) { Get-Inner $From } } | ForEach-Object { New-Module $_ | Import-Module -Global -PassThru }
         try { $null = & $_ 3>$null } catch { $_.FullyQualifiedErrorId | Should -BeLike 'NotCommitted,*' }
         Receive-Committed @from | Should -HaveCount 4
@@ -193,23 +194,23 @@ Describe 'A worker' {
     It 'stops its other jobs after the grace if it cannot continue' {
         $state = @{ Finished = $false }
         $block = { if ("$_" -eq 1) { Start-Sleep 60; ($using:state).Finished = $true }; Invoke-Expression 'Set-Variable work 1 -WhatIf' }
-        { Register-WiberHandler @from $block -Parallel 2 -ShutdownGrace 1s -Wait } | Should -Throw '*would commit*'
+        { Register-WiberHandler $name $block -Parallel 2 -ShutdownGrace 1s -Wait } | Should -Throw '*would commit*'
         $state.Finished | Should -BeFalse
     }
 
     It 'finishes its job after SIGTERM with <Ending>' -Skip:$IsWindows -ForEach @(
         @{ Ending = '-Wait'; Log = '*finished 1*' }
-        @{ Ending = '; while (Get-WiberHandler) { Start-Sleep -Milliseconds 50 }; $state.Stopping = $true'; Log = '*WARNING: created queue * (4)*' }
+        @{ Ending = '; while (Get-WiberHandler) { Start-Sleep -Milliseconds 50 }; $state.Stopping = $true' }
     ) {
         # The job ends only after the shutdown has begun, which a foreground worker logs.
         $release = Join-Path $TestDrive $name
-        $script = "$connect `$state = @{ }; `$null = Register-WiberHandler $name -Queue $name -ShutdownGrace 1m {
+        $script = "$connect `$state = @{ }; `$null = Register-WiberHandler $name -ShutdownGrace 1m {
             sh -c `"kill -TERM `$PID`"
             while (-not (`$using:state.Stopping -or (Test-Path '$release'))) { Start-Sleep -Milliseconds 50 }
             `"finished `$_`"
         } $Ending"
         $lines = Invoke-PowerShell $script 2>&1 | ForEach-Object { "$_"; if ("$_" -like '*stopping*') { Set-Content $release '' } }
-        "$lines" | Should -BeLike $Log
+        if ($Log) { "$lines" | Should -BeLike $Log }
         (Receive-Committed @from).Payload | Should -Be 2, 3, 4
     }
 
@@ -223,7 +224,7 @@ Describe 'A worker' {
         Set-Content $folder/work.sh "trap 'exit 0' INT TERM; until [ -e started ]; do sleep .05; done; kill $Signal
             until [ -e release ]; do sleep .05; done"
         Invoke-PowerShell -NewProcessGroup "$connect Set-Location '$folder'
-            Register-WiberHandler $name -Queue $name -Parallel 2 -Attempts 1 -ShutdownGrace 1m {
+            Register-WiberHandler $name -Parallel 2 -Attempts 1 -ShutdownGrace 1m {
                 if (`$_.Payload -eq 2) { $Call; return }
                 Set-Content started ''
                 while (-not (Test-Path release)) { Start-Sleep -Milliseconds 50 }
@@ -233,18 +234,19 @@ Describe 'A worker' {
         $jobs.Attempt | Get-Unique | Should -Be 1
     }
 
-    It 'repeats a job whose program received the Ctrl+C for another command, with <_>' -Skip:(-not $IsLinux) -ForEach '-Queue', '-Group' {
+    It 'repeats a job whose program received the Ctrl+C for another command, with <_>' -Skip:(-not $IsLinux) -ForEach 'a queue', 'a group' {
+        $group = $_ -eq 'a group' ? "g$name" : $name
         $folder = New-Item (Join-Path $TestDrive $name) -ItemType Directory
         Set-Content $folder/work.sh 'trap "exit 0" INT; until [ -e ready ]; do sleep .05; done; mkdir once && kill -INT 0; echo $1 >> done'
         Invoke-PowerShell -NewProcessGroup "$connect Set-Location '$folder'
-            Register-WiberHandler $name $_ $name -Attempts 1 { & (Get-Command sh) work.sh `$_.Payload }
-            try { Set-Content ready ''; Start-Sleep 60 } finally { `$null = Wait-WiberConsumerGroup $name -Timeout 60 }"
+            Register-WiberHandler $name $($group -eq $name ? '' : "-Group $group") -Attempts 1 { & (Get-Command sh) work.sh `$_.Payload }
+            try { Set-Content ready ''; Start-Sleep 60 } finally { `$null = Wait-WiberConsumerGroup $group -Timeout 60 }"
         Get-Content $folder/done | Sort-Object | Should -Be 1, 2, 3, 4
     }
 
     It 'finishes its job when -Wait is stopped, as by Ctrl+C' {
         $release = Join-Path $TestDrive $name
-        $worker = Start-Pipeline $cluster.Config "Register-WiberHandler $name -Queue $name -ShutdownGrace 1m -Wait {
+        $worker = Start-Pipeline $cluster.Config "Register-WiberHandler $name -ShutdownGrace 1m -Wait {
             Set-Content '$release.started' ''
             while (-not (Test-Path '$release')) { Start-Sleep -Milliseconds 50 } }"
         Wait-Until { Test-Path "$release.started" } -For 'the job'
@@ -261,14 +263,14 @@ Describe 'A worker' {
     It 'is warned if its script ends before the work' {
         $lines = Invoke-PowerShell "$connect `$null = Register-WiberHandler $name -Group g$name { }
             while ((Get-WiberHandler).Handled -lt 4) { Start-Sleep -Milliseconds 20 }
-            `$null = Register-WiberHandler $name -Queue $name -ShutdownGrace 0 { Start-Sleep 60 } -WarningAction Ignore" 2>&1
+            `$null = Register-WiberHandler $name -ShutdownGrace 0 { Start-Sleep 60 } -WarningAction Ignore" 2>&1
         $lines | Should -HaveCount 1
         "$lines" | Should -BeLike "*stopped the handler of $name. Add -Wait*"
     }
 
     It 'is warned if its script ends without waiting, even if no job is left' {
         $lines = Invoke-PowerShell "$connect `$left = [Threading.CountdownEvent]::new(4)
-            `$null = Register-WiberHandler $name -Queue $name { (`$using:left).Signal() }; `$null = `$left.Wait(60000)" 2>&1
+            `$null = Register-WiberHandler $name { (`$using:left).Signal() }; `$null = `$left.Wait(60000)" 2>&1
         "$lines" | Should -BeLike "*stopped the handler of $name. Add -Wait*"
     }
 
@@ -277,20 +279,20 @@ Describe 'A worker' {
         '{ Set-Variable work 1 -WhatIf } -Wait'
         '{ Invoke-Expression ''Set-Variable work 1 -WhatIf'' } -Wait'
     ) {
-        Invoke-PowerShell "$connect Register-WiberHandler $name -Queue $name $_; 'continued'" 2>$null | Should -BeNullOrEmpty
+        Invoke-PowerShell "$connect Register-WiberHandler $name $_; 'continued'" 2>$null | Should -BeNullOrEmpty
         $LASTEXITCODE | Should -Be 1
     }
 
     It 'keeps its time limit under a default for -Timeout' {
         $PSDefaultParameterValues = $PSDefaultParameterValues + @{ '*-Wiber*:Timeout' = 60 }
-        Register-WiberHandler @from -Attempts 1 -TimeLimit 100ms { Start-Sleep 30 }
+        Register-WiberHandler $name -Attempts 1 -TimeLimit 100ms { Start-Sleep 30 }
         ($sent[0] | Wait-WiberJob $name).LastError | Should -BeLike 'time limit of 100ms*'
         Get-WiberMessage $name -Consistency Linearizable | Should -HaveCount 4
     }
 
     It 'shows its jobs and output in Constrained Language Mode' {
         $lines = Invoke-PowerShell "`$ExecutionContext.SessionState.LanguageMode = 'ConstrainedLanguage'; $connect
-            `$null = Register-WiberHandler $name -Queue $name -Attempts 1 { 'written' + [char] 7; throw 'broken' }
+            `$null = Register-WiberHandler $name -Attempts 1 { 'written' + [char] 7; throw 'broken' }
             Send-WiberMessage $name 5 -Id fifth -PassThru | Wait-WiberJob $name -Timeout 60 | Out-String -Width 200
             (Get-WiberHandler).Output | Out-String -Width 200"
         "$lines" | Should -Match 'fifth +Dead +\d\d:\d\d +5 +broken.* fifth +written\?'
@@ -301,7 +303,7 @@ Describe 'A worker' {
         $script = {
             param([hashtable] $From, [string] $Folder)
             Receive-WiberMessage @From -ManualCommit -MaxMessages 1 | Complete-WiberMessage
-            Register-WiberHandler @From -Attempts 1 -InitializationScript { function Get-Mode { $ExecutionContext.SessionState.LanguageMode } } {
+            Register-WiberHandler $From.Queue -Attempts 1 -InitializationScript { function Get-Mode { $ExecutionContext.SessionState.LanguageMode } } {
                 [CmdletBinding()] param([object] $Job)
                 process {
                     if ("$Job" -eq 2) { Suspend-WiberMessage $_ 1h }

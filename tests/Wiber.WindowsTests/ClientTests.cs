@@ -92,6 +92,7 @@ public sealed class ClientTests(WindowsBuild windows) : IAsyncLifetime
     [WindowsFact]
     public async Task A_stopped_PowerShell_behind_a_batch_file_does_not_execute_its_payload()
     {
+        await _cluster.Client.EnsureQueueAsync("q", "jobs");
         await _cluster.Client.PublishAsync("jobs", OutgoingMessage.Text("Set-Content executed ''\ncontinue\n"));
         Write("job.cmd", $"@\"{windows.PowerShell}\" -NoProfile -File job.ps1\r\n");
         Write("job.ps1", """
@@ -107,7 +108,7 @@ public sealed class ClientTests(WindowsBuild windows) : IAsyncLifetime
 
         // The job inherits the worker's handles, so the worker's standard output ends only after the whole tree has.
         Task<WindowsRun> worker = windows.BatchAsync(
-            _folder, $"{Login}\ntitle the worker\nwiber run jobs --queue q --max 1 --request-timeout 100 -- .\\job.cmd");
+            _folder, $"{Login}\ntitle the worker\nwiber queue run q --stdin --max 1 --request-timeout 100 -- .\\job.cmd");
         while (!File.Exists(Path.Combine(_folder, "started")))
         {
             if (await Task.WhenAny(worker, Task.Delay(200)) == worker)
@@ -127,13 +128,15 @@ public sealed class ClientTests(WindowsBuild windows) : IAsyncLifetime
     public async Task A_confirmation_behind_a_batch_file_does_not_execute_the_payload()
     {
         const string Payload = "S\r\nSet-Content executed ''\r\n";
-        const string Run = "wiber run jobs --max 1 --attempts 1 --request-timeout 100";
+        const string Run = "wiber queue run --stdin --max 1 --attempts 1 --request-timeout 100";
+        await _cluster.Client.EnsureQueueAsync("q", "jobs");
+        await _cluster.Client.EnsureQueueAsync("other", "jobs");
         await _cluster.Client.PublishAsync("jobs", OutgoingMessage.Text(Payload));
         Directory.CreateDirectory(Path.Combine(_folder, "full", "folder"));
         Write("job.cmd", $"@\"{windows.PowerShell}\" -NoProfile -File job.ps1\r\n");
         Write("job.ps1", "Remove-Item full");
 
-        WindowsRun run = await windows.BatchAsync(_folder, $"{Login}\n{Run} --queue q -- .\\job.cmd\n{Run} --queue other -- findstr S > lines");
+        WindowsRun run = await windows.BatchAsync(_folder, $"{Login}\n{Run} q -- .\\job.cmd\n{Run} other -- findstr S > lines");
 
         Assert.False(File.Exists(Path.Combine(_folder, "executed")), "the payload was executed");
         Assert.Contains("start PowerShell with -NonInteractive", run.ToString(), StringComparison.Ordinal);

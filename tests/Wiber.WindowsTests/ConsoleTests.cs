@@ -97,8 +97,9 @@ public sealed class ConsoleTests(WindowsBuild windows) : IAsyncLifetime
 
         AssertPrivate(Path.Combine(Data, "n1"));
 
+        await SucceedAsync(null, "queue", "create", "q", "--topic", "chat", "--run-existing");
         WindowsRun worker = await windows.ElevatedAsync(
-            Folder, "worker", "install", "w", "chat", "--queue", "q", "--request-timeout", "100", "--", "cmd", "/c", "exit 0");
+            Folder, "worker", "install", "w", "--queue", "q", "--request-timeout", "100", "--", "cmd", "/c", "exit 0");
         Assert.Matches(@"w +running +NT SERVICE\\wiber-worker-w", worker.Output + worker.Errors);
         await SucceedAsync(null, "jobs", "wait", "q", "chat@0");
         await SucceedAsync(null, "worker", "uninstall", "w");

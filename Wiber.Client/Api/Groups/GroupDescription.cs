@@ -88,7 +88,7 @@ public sealed record QueueJobs
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTimeOffset? RateLimitedUntil { get; init; }
 
-    /// <summary>Gets the policy of a declared queue, or null.</summary>
+    /// <summary>Gets the policy of a queue, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public QueuePolicy? Policy { get; init; }
 

@@ -18,13 +18,11 @@ public sealed record GroupJoin
     /// <summary>Gets the display name of the consumer, such as its host and process.</summary>
     public string? Client { get; init; }
 
-    /// <summary>Gets a value indicating whether the member leases single jobs from a queue instead of owning partitions.</summary>
+    /// <summary>Gets a value indicating whether the member leases single jobs from an existing queue instead of owning partitions.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Queue { get; init; }
 
-    /// <summary>
-    /// Gets where a queue starts in partitions in which it has no offset: <c>earliest</c> or <c>latest</c>. Null means earliest.
-    /// </summary>
+    /// <summary>Gets <c>earliest</c>, <c>latest</c> or null. It has no effect, because its declaration determines where a queue starts.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public string? From { get; init; }
 }
@@ -79,17 +77,13 @@ public sealed record GroupAssignment
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public IReadOnlyList<JobRange>? Cancelled { get; init; }
 
-    /// <summary>Gets the policy of a declared queue, or null. The worker enforces its time limit and keeps the output.</summary>
+    /// <summary>Gets the policy of a queue, or null. The worker enforces its time limit and keeps the output.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public QueuePolicy? Policy { get; init; }
 
     /// <summary>Gets the jobs of the queue that clients follow, or null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<FollowedJob>? Followed { get; init; }
-
-    /// <summary>Gets a warning if this join has created a queue that will run existing messages, or null.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public string? Warning { get; init; }
 }
 
 /// <summary>Represents a partition assigned to a member.</summary>

@@ -95,7 +95,7 @@ public sealed record JobRange
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long? DelayMs { get; init; }
 
-    /// <summary>Gets the ID of a delayed message for a declared queue, which finds its job after it has left this position.</summary>
+    /// <summary>Gets the ID of a delayed message for a queue, which finds its job after it has left this position.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Id { get; init; }
 

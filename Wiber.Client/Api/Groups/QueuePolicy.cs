@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace Wiber.Client.Api.Groups;
 
 /// <summary>
-/// Specifies how a declared queue runs and keeps its jobs. A worker's own option overrides it. In a request, null selects the default
+/// Specifies how a queue runs and keeps its jobs. A worker's own option overrides it. In a request, null selects the default
 /// or keeps the current value.
 /// </summary>
 public sealed record QueuePolicy
@@ -53,6 +53,13 @@ public sealed record QueuePolicy
         get => ToTime(StartWithinMs);
         init => StartWithinMs = value == Timeout.InfiniteTimeSpan ? 0 : ToMs(value);
     }
+
+    /// <summary>
+    /// Gets the topic of a new queue's jobs. The default is the queue's name. Several queues can read one topic, and then share its
+    /// retention. It is null in a response; see <see cref="QueueDescription.Topic"/>.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Topic { get; init; }
 
     /// <summary>Gets the number of attempts before a job is dead, up to 1,000, or 0 for no limit. The default is 10.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -112,23 +119,27 @@ public sealed record QueuePolicy
     private static int? ToInt32(long? ms) => ms is { } value ? int.CreateSaturating(value) : null;
 }
 
-/// <summary>Describes a declared queue.</summary>
+/// <summary>Describes a queue.</summary>
 public sealed record QueueDescription
 {
     /// <summary>Gets the queue name.</summary>
     public required string Queue { get; init; }
 
-    /// <summary>Gets the topic of its jobs. It has the queue's name, unless the queue read another topic before it got a policy.</summary>
+    /// <summary>Gets the topic of its jobs.</summary>
     public required string Topic { get; init; }
 
-    /// <summary>Gets the policy, in which no value is null, except for the optional limits that are not set.</summary>
+    /// <summary>Gets the further topics of a queue that an earlier release created without a policy, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? OtherTopics { get; init; }
+
+    /// <summary>Gets the policy, in which no value is null, except for the topic and the optional limits that are not set.</summary>
     public required QueuePolicy Policy { get; init; }
 
     /// <summary>Gets a value indicating whether the queue is paused.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Paused { get; init; }
 
-    /// <summary>Gets a warning if the request skipped existing messages or kept a different policy, or null.</summary>
+    /// <summary>Gets a warning if the request skipped existing messages, or if the queue has no policy; otherwise null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Warning { get; init; }
 }

@@ -30,11 +30,6 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     /// <summary>Receives each new error of a job that is retried, instead of <see cref="Warn"/>.</summary>
     public Action<string>? OnFailedAttempt { get; init; }
 
-    /// <summary>
-    /// Whether a wait for given jobs fails if the queue does not exist, instead of waiting for its first worker.
-    /// </summary>
-    public bool RequiresQueue { get; init; }
-
     /// <inheritdoc cref="JobStatusReader.KeepsOutput"/>
     public bool KeepsOutput { get; init; } = true;
 
@@ -49,7 +44,7 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     /// <param name="job">A job without output.</param>
     /// <param name="option">The front end's option that keeps output.</param>
     public static string DescribeMissingOutput(QueueJob job, string option) => job.Status == JobStatus.Done
-        ? $"job {NameOf(job)} has no output: its worker ran without {option}, or retention has removed the output"
+        ? $"job {NameOf(job)} has no output: its queue or worker has {option} turned off, or retention has removed the output"
         : $"job {NameOf(job)} has no output, because it is {job.State}{(job.LastError is { } error ? $": {error}" : "")}";
 
     /// <summary>Counts jobs by state, as in "2 dead, 40 done".</summary>
@@ -120,14 +115,17 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         WaitAsync(new JobStatusReader(client, queue), jobs, polled: null, timeout, cancellationToken);
 
     /// <summary>
-    /// Waits for the first worker, and then for the jobs that match. Without a filter, these are the unfinished, dead and recently
+    /// Waits for the jobs that match. Without a filter, these are the unfinished, dead and recently
     /// expired jobs, so that the result does not depend on whether a job failed before the wait or during it.
     /// </summary>
     /// <exception cref="TimeoutException">A job has not ended within the timeout.</exception>
     public Task<IReadOnlyList<QueueJob>> WaitAsync(JobFilter filter, TimeSpan? timeout, CancellationToken cancellationToken) => LimitAsync(
         async token =>
         {
-            await WaitForWorkerAsync([], token).ConfigureAwait(false);
+            // A limit or a pause that has outlasted its queue would list no jobs, which looks like success.
+            await client.GetQueueAsync(queue, token).ConfigureAwait(false);
+            _summary = "the jobs are still being listed";
+            await WarnOfNoWorkerAsync(token).ConfigureAwait(false);
             var jobs = new List<QueueJob>();
             await AddMatchesAsync(jobs, filter, since: null, token).ConfigureAwait(false);
             if (filter == default)
@@ -234,28 +232,14 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     {
         return LimitAsync(RunAsync, timeout, cancellationToken);
 
-        Task CheckWorkerAsync(CancellationToken token) =>
-            WaitForWorkerAsync([.. jobs.Select(job => job.Topic).Distinct()], token);
-
         async Task<IReadOnlyList<QueueJob>> RunAsync(CancellationToken token)
         {
-            JobWatch watch;
-            try
+            // Jobs that end promptly show that there is a worker.
+            var watch = new JobWatch(
+                reader, await reader.TryBeginAsync(jobs, token).ConfigureAwait(false) ?? await ReadAsync(jobs, token).ConfigureAwait(false))
             {
-                // Jobs that end promptly show that there is a worker.
-                watch = new(
-                    reader,
-                    await reader.TryBeginAsync(jobs, token).ConfigureAwait(false) ?? await ReadAsync(jobs, token).ConfigureAwait(false))
-                {
-                    OnIdle = RequiresQueue ? null : CheckWorkerAsync,
-                };
-            }
-            catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup && !RequiresQueue)
-            {
-                await CheckWorkerAsync(token).ConfigureAwait(false);
-                watch = new(reader, await ReadAsync(jobs, token).ConfigureAwait(false));
-            }
-
+                OnIdle = WarnOfNoWorkerAsync,
+            };
             return await WatchAsync(watch, polled, token).ConfigureAwait(false);
         }
     }
@@ -283,20 +267,12 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         }
     }
 
-    private async Task WaitForWorkerAsync(string[] topics, CancellationToken token)
+    private async Task WarnOfNoWorkerAsync(CancellationToken token)
     {
-        string summary = _summary;
-
-        void NoteWaiting()
+        if (Warn is not null && await client.GetGroupAsync(queue, token).ConfigureAwait(false) is { Members.Count: 0, Lag: > 0 })
         {
-            _summary = "the queue has not had a worker yet";
-            Warn?.Invoke($"waiting for the first worker of queue {queue}; start one, or check the name of the queue");
+            Warn($"queue {queue} has no worker, so its jobs wait until one starts");
         }
-
-        void NoteNoWorker() => Warn?.Invoke($"queue {queue} has no worker, so its jobs wait until one starts");
-
-        await client.WaitForFirstWorkerAsync(queue, topics, NoteWaiting, NoteNoWorker, token).ConfigureAwait(false);
-        _summary = summary == NoResponse ? "the jobs are still being listed" : summary;
     }
 
     private async Task AddFailedAsync(List<QueueJob> jobs, CancellationToken token)

@@ -88,7 +88,7 @@ internal sealed class QueueSession
 
     public TimeProvider Time => _client.Time;
 
-    /// <summary>The policy of a declared queue as of the last heartbeat, or null.</summary>
+    /// <summary>The policy of a queue as of the last heartbeat, or null.</summary>
     public QueuePolicy? Policy { get; set; }
 
     public SessionTimer Timer { get; }

@@ -104,7 +104,7 @@ internal sealed class AdmissionControl(
         }
 
         ThrowIfRejected(CommandRules.ValidateCompaction(command));
-        ThrowIfRejected(QueueTopicRules.Check(broker, caller, command));
+        ThrowIfRejected(QueueRules.Check(broker, caller, command) ?? QueueTopicRules.Check(broker, caller, command));
         ThrowIfRejected(CommandRules.ValidateTopicOptions(command));
         limits.Require(command);
         if (command is StageOffsets stage)

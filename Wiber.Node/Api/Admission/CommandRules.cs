@@ -119,7 +119,7 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
             : alter.Info.Right;
 
     /// <summary>
-    /// Deleting a delayed message counts as managing its target, or as cancelling a job of the target's declared queue. Either counts
+    /// Deleting a delayed message counts as managing its target, or as cancelling a job of the target's queue. Either counts
     /// only if it is allowed, because a denial would reveal the target's name.
     /// </summary>
     private Operation OperationOn(Caller caller, DeleteMessage delete)

@@ -21,6 +21,7 @@ namespace Wiber.Node.Api.Admission;
 internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, AdmissionControl admission)
 {
     private readonly ConcurrentDictionary<ClaimResource, byte> _claimsInFlight = new();
+    private readonly DeletionFence _fence = new();
 
     /// <summary>Appends all batches or none, and waits for their results.</summary>
     public Task<PublishResult> ProposeAsync(IReadOnlyList<PendingBatch> batches) => AppendAsync(Charge(batches));
@@ -50,26 +51,8 @@ internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, Admis
 
     /// <summary>Appends a command and waits until it is applied.</summary>
     /// <exception cref="ProblemException">It was rejected or not applied, or the outcome is unknown.</exception>
-    public async Task<ApplyOutcome> ProposeAsync(BrokerCommand command, Caller caller)
-    {
-        BrokerCommand[] parts = [command, .. (command as DeclareQueue)?.Topics ?? []];
-        Array.ForEach(parts, part => admission.RequireCommand(caller, part));
-        var claims = new List<ClaimResource>();
-        try
-        {
-            foreach (ClaimResource claim in parts.Select(part => admission.Quotas.Reserve(caller, part)).OfType<ClaimResource>())
-            {
-                claims.Add(claim);
-            }
-
-            PublishResult result = await AppendAsync([Encode(command), .. claims.Select(Encode)]);
-            return PublishProblems.RequireApplied(leadership, result, caller.Request)[0];
-        }
-        finally
-        {
-            claims.ForEach(admission.Quotas.Release);
-        }
-    }
+    public Task<ApplyOutcome> ProposeAsync(BrokerCommand command, Caller caller) =>
+        _fence.RunAsync(command, () => AdmitAndAppendAsync(command, caller));
 
     /// <summary>Proposes a change of the cluster's members and waits for its result.</summary>
     /// <exception cref="ProblemException">It was rejected.</exception>
@@ -90,6 +73,27 @@ internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, Admis
         }
 
         return results;
+    }
+
+    private async Task<ApplyOutcome> AdmitAndAppendAsync(BrokerCommand command, Caller caller)
+    {
+        BrokerCommand[] parts = [command, .. (command as DeclareQueue)?.Topics ?? []];
+        Array.ForEach(parts, part => admission.RequireCommand(caller, part));
+        var claims = new List<ClaimResource>();
+        try
+        {
+            foreach (ClaimResource claim in parts.Select(part => admission.Quotas.Reserve(caller, part)).OfType<ClaimResource>())
+            {
+                claims.Add(claim);
+            }
+
+            PublishResult result = await AppendAsync([Encode(command), .. claims.Select(Encode)]);
+            return PublishProblems.RequireApplied(leadership, result, caller.Request)[0];
+        }
+        finally
+        {
+            claims.ForEach(admission.Quotas.Release);
+        }
     }
 
     private IReadOnlyList<PendingBatch> Charge(IReadOnlyList<PendingBatch> batches)

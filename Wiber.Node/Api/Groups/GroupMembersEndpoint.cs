@@ -1,6 +1,5 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Consuming;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Jobs;
@@ -25,8 +24,8 @@ namespace Wiber.Node.Api.Groups;
 /// lives and what it let go of, and waits for its assignment to change; <c>DELETE</c>: leaves. On the leader.
 /// </summary>
 /// <remarks>
-/// The first two answer with a <see cref="GroupAssignment"/>. Errors: 307 not_leader, 400 invalid_argument, 404 unknown_member, 409
-/// member_replaced, queue_deleted, group_active, too_many_in_group, 503 no_leader, overloaded, 504 outcome_unknown.
+/// The first two answer with a <see cref="GroupAssignment"/>. Errors: 307 not_leader, 400 invalid_argument, 404 unknown_group,
+/// unknown_member, 409 member_replaced, group_active, too_many_in_group, 503 no_leader, overloaded, 504 outcome_unknown.
 /// </remarks>
 /// <param name="broker">The groups, as this node has applied them.</param>
 /// <param name="leadership">Only the leader answers.</param>
@@ -57,14 +56,12 @@ internal sealed class GroupMembersEndpoint(
             group, member, wanted.Client ?? "", sessionTimeoutMs, [.. wanted.Topics.Distinct().Order(StringComparer.Ordinal)])
         {
             IsQueue = wanted.Queue,
-            StartsAtLatest = wanted.From == "latest",
         };
         RequireValid(wanted, join);
         leadership.Require(context.Request);
-        bool createsQueue = join.IsQueue && !broker.Groups.HasGroup(group);
         if (join.IsQueue)
         {
-            DeclaredQueues.RequireOwnTopic(broker, group, join.Topics);
+            await gate.ConfirmQueueAsync(group, context.RequestAborted);
         }
 
         GroupOutcome outcome = (await proposer.ProposeAsync(join, context.Request)).Group!;
@@ -73,8 +70,7 @@ internal sealed class GroupMembersEndpoint(
             throw new ProblemException(GroupProblems.Of(outcome.Status, group, member));
         }
 
-        string? warning = createsQueue ? DeclaredQueues.DescribeCreation(broker, Caller.Of(context.Request), group, join.Topics) : null;
-        await AnswerAsync(context, group, member, outcome.JoinedAt, warning);
+        await AnswerAsync(context, group, member, outcome.JoinedAt);
     }
 
     public async Task HandleHeartbeatAsync(HttpContext context)
@@ -153,16 +149,11 @@ internal sealed class GroupMembersEndpoint(
                 $"the field \"client\" must be text of at most {GroupLimits.ClientBytesMax} bytes without NUL characters"));
         }
 
-        if (wanted.From is not (null or "earliest" or "latest"))
+        // The workers of 0.8.0 send it. It has no effect, because a queue has a position from its declaration on.
+        if (wanted.From is not null && wanted is not { Queue: true, From: "earliest" or "latest" })
         {
             throw new ProblemException(GroupProblems.Invalid(
-                $"the field \"from\" must be \"earliest\" or \"latest\", not \"{wanted.From}\""));
-        }
-
-        if (wanted.From is not null && !wanted.Queue)
-        {
-            throw new ProblemException(GroupProblems.Invalid(
-                "the field \"from\" applies only to queues; omit it, or add \"queue\": true"));
+                "the field \"from\" applies only to queues, and must be \"earliest\" or \"latest\"; omit it"));
         }
     }
 
@@ -207,25 +198,20 @@ internal sealed class GroupMembersEndpoint(
     private MemberAssignment Find(HttpRequest request, string group, string member, LogIndex joinedAt)
     {
         MemberAssignment found = broker.Groups.FindAssignment(group, member)
-
-            // A worker joins again after unknown_member, which would create the queue without its policy.
-            ?? throw new ProblemException(broker.Jobs.IsQueueDeleted(group, after: joinedAt)
-                ? new Problem(StatusCodes.Status409Conflict, ProblemCode.QueueDeleted, GroupErrors.DescribeDeletion(group))
-                : GroupProblems.Of(GroupStatus.UnknownMember, group, member));
+            ?? throw new ProblemException(GroupProblems.Of(GroupStatus.UnknownMember, group, member));
         GroupPath.RequireTopics(request, found.Member.Topics);
         return found.Member.JoinedAt == joinedAt
             ? found
             : throw new ProblemException(GroupProblems.Of(GroupStatus.Fenced, group, member));
     }
 
-    private Task AnswerAsync(HttpContext context, string group, string member, LogIndex joinedAt, string? warning = null)
+    private Task AnswerAsync(HttpContext context, string group, string member, LogIndex joinedAt)
     {
         MemberAssignment found = Find(context.Request, group, member, joinedAt);
         return context.Response.WriteAsJsonAsync(
             GroupDocuments.Of(group, found) with
             {
-                Policy = DeclaredQueues.FindWorkerPolicy(broker, Caller.Of(context.Request), group),
-                Warning = warning,
+                Policy = QueueDocuments.FindWorkerPolicy(broker, Caller.Of(context.Request), group),
                 Followed = found.Mode.IsQueue ? follows.Announce(group, found.Member) : null,
             },
             WiberJsonContext.Default.GroupAssignment,

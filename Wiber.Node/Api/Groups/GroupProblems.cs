@@ -5,6 +5,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
+using Remedies = Wiber.Client.Api.Remedies;
 
 namespace Wiber.Node.Api.Groups;
 
@@ -71,9 +72,7 @@ internal static class GroupProblems
         GroupStatus.OtherKind =>
             $"group \"{group}\" is in use by Kafka clients, and Wiber consumers cannot share it with them; "
             + "stop the Kafka clients, or use another group",
-        GroupStatus.QueueInUse =>
-            $"group \"{group}\" is a queue that has workers or unfinished jobs, or is declared; "
-            + "consume it in queue mode, use another group, or stop its workers and reset it (delete it if it is declared)",
+        GroupStatus.QueueInUse => $"group \"{group}\" is a queue; join it as a worker, use another group, or delete the queue",
         GroupStatus.PartitionsAssigned =>
             $"group \"{group}\" has members that own partitions, so it cannot be used as a queue; stop "
             + "them, or use another group",
@@ -81,7 +80,7 @@ internal static class GroupProblems
             $"queue \"{group}\" has reached its limit of {QueueLimits.JobsPerQueue} separate cancellations of jobs that it has not read "
             + "yet; let its workers advance, or reset the queue",
         GroupStatus.NotQueue when member is null =>
-            $"group \"{group}\" is not a queue, so it has no jobs; it becomes one when a worker joins it in queue mode",
+            $"group \"{group}\" is not a queue, so it has no jobs; to convert it, {Remedies.Declare(group, group)}",
         GroupStatus.NotQueue => $"group \"{group}\" is not a queue; to lease jobs, join with \"queue\": true",
         GroupStatus.NotPausable =>
             $"group \"{group}\" cannot be paused because it belongs to Kafka clients; "

@@ -160,6 +160,11 @@ internal sealed class GroupsEndpoint(
                 .Select(each => new PartitionOffset(new TopicPartition(topic.Number, each.Partition), FindOffset(wanted, topic.Name, each))),
         ];
         var reset = new ResetOffsets(group, offsets) { SkipsJobs = wanted.To == "latest", By = JobSteering.NameOf(context.Request) };
+        if (QueueRules.CheckReset(broker, Caller.Of(context.Request), reset, topic.Name) is { } rejection)
+        {
+            throw new ProblemException(rejection);
+        }
+
         GroupOutcome outcome;
         do
         {
@@ -199,6 +204,7 @@ internal sealed class GroupsEndpoint(
         QueueLimit wanted = await SmallBody.ReadAsync(context.Request, GroupsJsonContext.Default.QueueLimit, GroupProblems.Invalid);
         GroupProblems.RequireRange(wanted.MaxRunning, "maxRunning", 0, QueueLimits.JobsPerQueue);
         leadership.Require(context.Request);
+        await gate.ConfirmQueueAsync(group, context.RequestAborted);
         GroupOutcome outcome = (await proposer.ProposeAsync(new LimitQueue(group, wanted.MaxRunning), context.Request)).Group!;
         if (outcome.Status != GroupStatus.Steered)
         {
@@ -275,9 +281,9 @@ internal sealed class GroupsEndpoint(
             ?? (mayBeDeleted ? new Node.Broker.Groups.GroupDescription(group, GroupPhase.Empty, 0, [], []) : null)
             ?? throw new ProblemException(GroupProblems.Of(GroupStatus.UnknownGroup, group));
         found = GroupDocuments.VisibleTo(Caller.Of(context.Request), found);
-        var document = delayed.AddToCounts(GroupDocuments.Of(found, DeclaredQueues.Describe(broker, group)?.Policy));
+        var document = delayed.AddToCounts(GroupDocuments.Of(found, QueueDocuments.FindPolicy(broker, group)));
         return context.Response.WriteAsJsonAsync(
-            DeclaredQueues.FindRateLimitEnd(broker, group, found.Jobs, clocks) is { } end
+            QueueDocuments.FindRateLimitEnd(broker, group, found.Jobs, clocks) is { } end
                 ? document with { Jobs = document.Jobs! with { RateLimitedUntil = end } }
                 : document,
             WiberJsonContext.Default.GroupDescription,

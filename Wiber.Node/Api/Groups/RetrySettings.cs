@@ -11,8 +11,7 @@ namespace Wiber.Node.Api.Groups;
 /// <param name="DeadTopic">The dead-letter topic, or null for the default.</param>
 internal sealed record RetrySettings(int? Attempts, RetryBackoff Backoff, string? DeadTopic)
 {
-    private const int PauseMsDefault = 1_000;
-    private const int PauseMsMaxDefault = 60_000;
+    public static readonly RetryBackoff DefaultBackoff = new(FirstMs: 1_000, LongestMs: 60_000);
 
     /// <summary>Validates the fields of a request and applies the defaults.</summary>
     /// <exception cref="ProblemException">A field is out of range.</exception>
@@ -21,7 +20,7 @@ internal sealed record RetrySettings(int? Attempts, RetryBackoff Backoff, string
         GroupProblems.RequireRange(attempts, "attempts", 1, AttemptCount.Max);
         GroupProblems.RequireRange(pauseMs, "pauseMs", 0, RetryBackoff.MsMax);
         GroupProblems.RequireRange(pauseMsMax, "pauseMsMax", pauseMs ?? 0, RetryBackoff.MsMax);
-        var backoff = new RetryBackoff(pauseMs ?? PauseMsDefault, pauseMsMax ?? Math.Max(PauseMsMaxDefault, pauseMs ?? 0));
+        var backoff = new RetryBackoff(pauseMs ?? DefaultBackoff.FirstMs, pauseMsMax ?? Math.Max(DefaultBackoff.LongestMs, pauseMs ?? 0));
         return new RetrySettings(attempts, backoff, deadTopic);
     }
 

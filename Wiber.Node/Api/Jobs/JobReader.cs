@@ -4,12 +4,10 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
-using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker;
-using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
@@ -34,7 +32,7 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
     private readonly Dictionary<JobId, JobMessage?> _messages = [];
     private readonly AttemptReader _attempts = new(broker, caller, queue);
     private readonly Lazy<DateTimeOffset?> _rateLimitEnd = new(() => broker.Jobs.FindPolicy(queue) is { Rate.IsLimit: true }
-        ? DeclaredQueues.FindRateLimitEnd(broker, queue, broker.Groups.DescribeGroup(queue)?.Jobs, clocks)
+        ? QueueDocuments.FindRateLimitEnd(broker, queue, broker.Groups.DescribeGroup(queue)?.Jobs, clocks)
         : null);
 
     private long _readBytes;
@@ -56,8 +54,7 @@ internal sealed class JobReader(MessageBroker broker, ClockSynchronizer clocks, 
     /// <exception cref="ProblemException">There is no such queue.</exception>
     public T Read<T>(Func<JobFinder, T> find) => broker.Jobs.TryFindJobs(queue, find, out T result)
         ? result
-        : throw new ProblemException(
-            GroupProblems.Of(broker.Groups.HasGroup(queue) ? GroupStatus.NotQueue : GroupStatus.UnknownGroup, queue));
+        : throw new ProblemException(QueueRules.NotQueue(broker, caller, queue));
 
     /// <summary>An empty page would suggest an idle queue. The error names only a topic that the caller may see.</summary>
     /// <exception cref="ProblemException">There is no such queue, or the caller may read none of its topics.</exception>

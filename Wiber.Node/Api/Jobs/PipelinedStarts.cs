@@ -25,7 +25,7 @@ internal sealed class PipelinedStarts(MessageBroker broker, ReadGate gate, Delay
         // A new leader may not have applied the declaration or the deletion yet.
         await gate.ConfirmTermAsync(ended);
         return FindTopic(caller, queue, batch.Span) ?? throw new ProblemException(GroupProblems.Invalid(
-            $"the job was not stored; \"{queue}\" is not a declared queue, or the job requires POST /v1/queues/QUEUE/jobs"));
+            $"the job was not stored; \"{queue}\" is not a queue, or the job requires POST /v1/queues/QUEUE/jobs"));
     }
 
     /// <summary>An invalid batch is rejected later.</summary>

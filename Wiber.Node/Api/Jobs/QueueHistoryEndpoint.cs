@@ -4,7 +4,6 @@ using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Background.ClockSync;
-using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
@@ -42,9 +41,7 @@ internal sealed class QueueHistoryEndpoint(MessageBroker broker, ClockSynchroniz
         {
             if (!broker.Jobs.TryFindJobs(name, jobs => jobs.ListHours(fromHour), out HourCount[]? hours) && queue is not null)
             {
-                throw new ProblemException(broker.Groups.HasGroup(name)
-                    ? GroupProblems.Of(GroupStatus.NotQueue, name)
-                    : GroupProblems.Of(GroupStatus.UnknownGroup, name) with { Detail = $"queue \"{name}\" does not exist" });
+                throw new ProblemException(QueueRules.NotQueue(broker, caller, name));
             }
 
             // A listed queue can have been deleted since.

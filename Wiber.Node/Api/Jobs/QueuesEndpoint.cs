@@ -29,7 +29,13 @@ internal sealed class QueuesEndpoint(
     {
         Query.AllowOnly(context.Request, "parent", "after", "partition", "keepFirst");
         Caller.Of(context.Request).Require(ClientAction.DescribeGroup, GroupPath.Group(context));
-        await publish.StartJobsAsync(context, await FindAsync(context), FindParent(context));
+        QueueDescription queue = await FindAsync(context);
+        if (broker.Jobs.FindPolicy(queue.Queue) is null)
+        {
+            throw new ProblemException(QueueRules.NoPolicy(broker, Caller.Of(context.Request), queue.Queue));
+        }
+
+        await publish.StartJobsAsync(context, queue, FindParent(context));
     }
 
     public Task HandleDeclareAsync(HttpContext context)
@@ -48,7 +54,7 @@ internal sealed class QueuesEndpoint(
                 StoredPolicy basis = replaces
                     ? StoredPolicy.CreateDefault(known.Topic) with { Rate = known.Rate, StartWithinMs = known.StartWithinMs }
                     : known;
-                bool differs = DeclaredQueues.Merge(basis, wanted) != known
+                bool differs = QueueDocuments.Merge(basis, wanted) != known
                     || (wanted.RetentionMs is { } ms && ms != broker.FindConfig(known.Topic)?.RetentionMs)
                     || (limit is not null && limit != broker.Jobs.FindMaxRunning(queue));
                 if (differs && !replaces)
@@ -74,9 +80,9 @@ internal sealed class QueuesEndpoint(
     }
 
     public Task HandleAlterAsync(HttpContext context) => ChangeAsync(context, (caller, queue, wanted) =>
-        broker.Jobs.TryFindJobs(queue, _ => true, out _)
+        broker.Jobs.ListTopics(queue) is [_, ..]
             ? DeclareAsync(caller, queue, wanted, runsExisting: null)
-            : throw DeclaredQueues.Unknown(broker, caller, queue));
+            : throw new ProblemException(QueueRules.Unknown(broker, caller, queue, wanted.Topic)));
 
     private static Task WriteAsync(HttpContext context, QueueDescription queue) =>
         context.Response.WriteAsJsonAsync(queue, WiberJsonContext.Default.QueueDescription, cancellationToken: context.RequestAborted);
@@ -85,16 +91,9 @@ internal sealed class QueuesEndpoint(
     {
         (Caller caller, string name) = (Caller.Of(context.Request), GroupPath.Group(context));
         await leadership.RequireAsync(context.Request);
-
-        // A new leader may not have applied the declaration or the deletion yet.
-        await gate.ConfirmTermAsync(context.RequestAborted);
-        if (broker.Jobs.FindPolicy(name) is null)
-        {
-            // A deposed leader misses later declarations.
-            await gate.ConfirmAsync(context.RequestAborted);
-        }
-
-        QueueDescription queue = DeclaredQueues.Describe(broker, name) ?? throw DeclaredQueues.Unknown(broker, caller, name);
+        await gate.ConfirmQueueAsync(name, context.RequestAborted);
+        QueueDescription queue = QueueDocuments.Describe(broker, caller, name)
+            ?? throw new ProblemException(QueueRules.Unknown(broker, caller, name));
         caller.Require(ClientAction.DescribeTopic, queue.Topic);
         return queue;
     }
@@ -124,9 +123,24 @@ internal sealed class QueuesEndpoint(
 
         // A new leader may not have applied the policy that the request is compared with.
         await gate.ConfirmTermAsync(context.RequestAborted);
-        string? warning = await topics.RunExclusiveAsync(
-            () => change(Caller.Of(context.Request), GroupPath.Group(context), wanted), context.RequestAborted);
+        (Caller caller, string queue) = (Caller.Of(context.Request), GroupPath.Group(context));
+        string? warning = await topics.RunExclusiveAsync(ChangeOwnTopicAsync, context.RequestAborted);
         await WriteAsync(context, await FindAsync(context) with { Warning = warning });
+
+        Task<string?> ChangeOwnTopicAsync()
+        {
+            if (wanted.Topic is { } topic)
+            {
+                caller.Require(ClientAction.ReadTopic, topic);
+                if (broker.Jobs.ListTopics(queue) is [var own, ..] && own != topic)
+                {
+                    throw new ProblemException(GroupProblems.Invalid(
+                        $"queue {queue} already exists on another topic than \"{topic}\"; delete it first, or choose another name"));
+                }
+            }
+
+            return change(caller, queue, wanted);
+        }
     }
 
     /// <summary>The omitted values are those of <paramref name="basis"/>, or without it the queue's current ones.</summary>
@@ -135,8 +149,9 @@ internal sealed class QueuesEndpoint(
     {
         GroupProblems.RequireRange(wanted.MaxRunning, "maxRunning", 0, QueueLimits.JobsPerQueue);
         GroupProblems.RequireRange(wanted.RetentionMs, "retentionMs", 0, QueueDeclaration.RetentionMsMax);
-        var declaration = new QueueDeclaration(broker, queue, policy => DeclaredQueues.Merge(basis ?? policy, wanted))
+        var declaration = new QueueDeclaration(broker, queue, policy => QueueDocuments.Merge(basis ?? policy, wanted))
         {
+            Topic = wanted.Topic,
             MaxRunning = wanted.MaxRunning,
             RetentionMs = wanted.RetentionMs,
             RunsExisting = runsExisting,

@@ -72,7 +72,7 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
 
         caller.Require(ClientAction.Consume, queue);
         string topic = broker.Jobs.FindPolicy(queue)?.Topic ?? throw Unknown(
-            $"the parent must be a job of a declared queue: {DeclaredQueues.Unknown(broker, caller, queue).Problem.Detail}");
+            $"the parent must be a job of a queue: {QueueRules.NoPolicy(broker, caller, queue).Detail}");
         caller.Require(ClientAction.ReadTopic, topic);
 
         // A run outlasts the message of its first job.
@@ -161,7 +161,7 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
     };
 
     /// <summary>
-    /// The current position of a declared queue's job, and its own id, which the copy of a dead letter has in a header.
+    /// The current position of a queue's job, and its own id, which the copy of a dead letter has in a header.
     /// </summary>
     public (JobId Job, string Id)? FindJob(string queue, string id)
     {

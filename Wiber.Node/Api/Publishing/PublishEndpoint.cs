@@ -42,7 +42,7 @@ internal sealed class PublishEndpoint(
         return PublishAsync(context, topic, queue: null);
     }
 
-    /// <summary>Publishes to the topic of a declared queue. It waits for a quorum, because a job's handle is its offset.</summary>
+    /// <summary>Publishes to the topic of a queue. It waits for a quorum, because a job's handle is its offset.</summary>
     public Task StartJobsAsync(HttpContext context, QueueDescription queue, JobParent? parent) =>
         PublishAsync(context, queue.Topic, queue.Queue, parent);
 

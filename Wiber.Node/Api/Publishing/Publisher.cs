@@ -66,7 +66,7 @@ internal sealed partial class Publisher(
     /// <param name="topic">The topic.</param>
     /// <param name="partition">The partition that the client wants; none lets the node choose.</param>
     /// <param name="identity">The producer and its number of the request, or nothing.</param>
-    /// <param name="holdsJobs">Whether the messages are jobs of the topic's declared queue.</param>
+    /// <param name="holdsJobs">Whether the messages are jobs of the topic's queue.</param>
     /// <param name="parent">The parent of those jobs, or null.</param>
     /// <exception cref="ProblemException">The topic has no such partition.</exception>
     public RoutedBatch Begin(

@@ -67,7 +67,7 @@ internal sealed class ClaimRules(MessageBroker broker, Func<IEnumerable<TokenEnt
     private bool HasQuota(string owner, OwnedResource resource) => Array.Exists(
         resource == OwnedResource.Topics ? TopicQuotas : GroupQuotas, quota => broker.Owners.FindQuota(owner, quota) is not null);
 
-    /// <summary>The topic of the declared queue whose letters a topic holds, or null.</summary>
+    /// <summary>The topic of the queue whose letters a topic holds, or null.</summary>
     private string? FindQueueTopic(string topic) =>
         topic.EndsWith(DeadLetter.TopicSuffix, StringComparison.Ordinal) && topic[..^DeadLetter.TopicSuffix.Length] is var jobs
         && broker.Jobs.HasDeclaredQueue(jobs)

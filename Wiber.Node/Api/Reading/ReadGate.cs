@@ -170,6 +170,19 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
         }
     }
 
+    /// <summary>
+    /// Call this on the leader before deciding whether a queue exists. A new leader may not have applied its declaration or deletion
+    /// yet, and a deposed one misses later declarations.
+    /// </summary>
+    public async ValueTask ConfirmQueueAsync(string queue, CancellationToken aborted)
+    {
+        await ConfirmTermAsync(aborted);
+        if (broker.Jobs.FindPolicy(queue) is null)
+        {
+            await ConfirmAsync(aborted);
+        }
+    }
+
     /// <summary>As <see cref="ConfirmAsync(CancellationToken)"/> does; false if it could not be confirmed soon.</summary>
     public async Task<bool> TryConfirmAsync(CancellationToken aborted)
     {

@@ -47,7 +47,7 @@ internal sealed class ScheduleRequest
 
     /// <summary>Validates the request. The topic name must have been admitted.</summary>
     /// <param name="owner">The name of the token that owns the schedule.</param>
-    /// <param name="isForQueue">Whether a declared queue reads the topic, so that runs would pile up behind an unfinished one.</param>
+    /// <param name="isForQueue">Whether a queue reads the topic, so that runs would pile up behind an unfinished one.</param>
     /// <exception cref="ProblemException">A value is invalid.</exception>
     public ScheduleDefinition ToDefinition(string owner, bool isForQueue)
     {

@@ -6,7 +6,7 @@ using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Topics;
 
-/// <summary>Rejects topic settings that would later break a declared queue, for every protocol.</summary>
+/// <summary>Rejects topic settings that would later break a queue, for every protocol.</summary>
 internal static class QueueTopicRules
 {
     /// <summary>The reason to reject a command, or null.</summary>
@@ -17,6 +17,6 @@ internal static class QueueTopicRules
         where topics.Contains(change.Name)
         let problem = topics.FindProblem(change.Name, change.Config)
         where problem is not null
-        let queue = caller.May(ClientAction.DescribeGroup, each.Queue) ? $"the declared queue \"{each.Queue}\"" : "a declared queue"
+        let queue = caller.May(ClientAction.DescribeGroup, each.Queue) ? $"queue \"{each.Queue}\"" : "a queue"
         select Problem.InvalidArgument($"topic \"{change.Name}\" belongs to {queue}: {problem}")).FirstOrDefault();
 }

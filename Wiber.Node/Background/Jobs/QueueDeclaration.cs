@@ -22,6 +22,9 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
 
     private const long RetentionMsDefault = 7 * TimeSpan.MillisecondsPerDay;
 
+    /// <summary>The topic of a new queue. With null, it is that of the group's offsets, or has the queue's name.</summary>
+    public string? Topic { get; init; }
+
     /// <summary>The requested retention. With null, an existing topic deletes no more than before.</summary>
     public long? RetentionMs { get; init; }
 
@@ -73,13 +76,13 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
             ? []
             : [.. group.Partitions.Select(each => each.Topic).Union(group.Members.SelectMany(each => each.Member.Topics))];
         StoredPolicy? known = broker.Jobs.FindPolicy(queue);
-        if (known is null && read.Length > 1)
+        StoredPolicy policy = change(known ?? StoredPolicy.CreateDefault(Topic ?? read.FirstOrDefault(queue)));
+        if (known is null && read.Any(topic => topic != policy.Topic))
         {
             yield return new QueueStep.Reject(
-                $"queue \"{queue}\" reads {read.Length} topics, but a declared queue has one; declare a queue for each topic");
+                $"group \"{queue}\" already reads another topic, but a queue has only one; declare a queue of another name for each topic");
         }
 
-        StoredPolicy policy = change(known ?? StoredPolicy.CreateDefault(read.FirstOrDefault(queue)));
         if (FindProblem(policy.Topic) is { } problem)
         {
             yield return new QueueStep.Reject($"cannot declare a queue on topic \"{policy.Topic}\": {problem}");
@@ -107,7 +110,6 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
             TopicFailure = propose.Outcome;
         }
 
-        // The limit is last, because it would create the queue of a rejected declaration.
         if (TopicFailure is null && Status == GroupStatus.Steered && MaxRunning is { } count
             && count != broker.Jobs.FindMaxRunning(queue))
         {
@@ -129,10 +131,10 @@ internal sealed class QueueDeclaration(MessageBroker broker, string queue, Func<
             : alter(known) != known ? new AlterTopic(name, alter(known))
             : null;
 
-        // A limit that an operator puts on the dead letters of a declared queue is deliberate.
-        bool isDeclared = broker.Jobs.ListDeclared().Any(each => each.Topic == topics.Jobs);
+        // A limit that an operator puts on the dead letters of a queue is deliberate.
+        bool hasQueue = broker.Jobs.ListDeclared().Any(each => each.Topic == topics.Jobs);
         TopicConfig KeepLetters(TopicConfig config) =>
-            isDeclared ? config : config with { RetentionMs = 0, RetentionBytes = 0, RetentionMessages = 0, DeletesFinished = false };
+            hasQueue ? config : config with { RetentionMs = 0, RetentionBytes = 0, RetentionMessages = 0, DeletesFinished = false };
 
         long? retentionMs = RetentionMs ?? (broker.FindConfig(topics.Jobs) is null ? RetentionMsDefault : null);
         TopicConfigCommand?[] commands =

@@ -3,8 +3,8 @@ using Wiber.Node.Broker.Model;
 namespace Wiber.Node.Broker.Commands;
 
 /// <summary>
-/// Limits the jobs that a queue's members hold together; 0 removes the limit. It creates a missing queue, so that the limit can
-/// precede the first worker.
+/// Limits the jobs that a queue's members hold together; 0 removes the limit. The entries of earlier releases create a missing
+/// queue, which admission rejects.
 /// <code>
 /// text group, i32 max running
 /// </code>

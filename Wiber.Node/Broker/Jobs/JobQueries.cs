@@ -3,7 +3,6 @@ using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Clock;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Jobs;
 
@@ -12,11 +11,6 @@ namespace Wiber.Node.Broker.Jobs;
 /// </summary>
 internal sealed partial class JobQueries(IGroupState groups)
 {
-    private const int DeletionsMax = 1_000;
-
-    /// <summary>The declared queues that were deleted since this node started; not replicated.</summary>
-    private readonly Queue<(string Queue, LogIndex Index)> _deletions = new();
-
     /// <summary>Whether any queue exists. For the applying thread.</summary>
     public bool HasQueues => Table.Queues.Count > 0;
 
@@ -64,7 +58,7 @@ internal sealed partial class JobQueries(IGroupState groups)
         return held > 0 ? new Timestamp(counts.Pace.FindLastSlot(held, now)) : null;
     }
 
-    /// <summary>Null unless the group is a declared queue.</summary>
+    /// <summary>Null unless the group is a queue with a policy.</summary>
     public StoredPolicy? FindPolicy(string group) => Read(() => Table.Find(group)?.Queue?.Policy);
 
     /// <summary>Whether a topic belongs to a declared queue.</summary>
@@ -78,21 +72,26 @@ internal sealed partial class JobQueries(IGroupState groups)
     /// <summary>In no particular order.</summary>
     public string[] ListQueues() => Read(() => Table.Queues.Select(each => each.Name).ToArray());
 
-    public void NoteQueueDeletion(string queue, LogIndex at)
-    {
-        lock (groups.Gate)
-        {
-            _deletions.Enqueue((queue, at));
-            if (_deletions.Count > DeletionsMax)
-            {
-                _deletions.Dequeue();
-            }
-        }
-    }
+    /// <summary>The queues that read a topic, in no particular order.</summary>
+    public string[] ListQueues(string topic) => Read(() => Topics.FindTopic(topic) is { Topic: var number }
+        ? Table.ReadersOf(number).Where(each => each.Queue is not null).Select(each => each.Name).ToArray()
+        : []);
 
-    /// <summary>Whether a declared queue is known to have been deleted after an entry, and is not declared again.</summary>
-    public bool IsQueueDeleted(string queue, LogIndex after) =>
-        FindPolicy(queue) is null && Read(() => _deletions.Any(each => each.Queue == queue && each.Index > after));
+    /// <summary>
+    /// The topics of a queue, that of its policy first. Only a queue of an earlier release can have several. It is empty for other
+    /// groups, and for a limit or a pause that has outlasted the queue's topic.
+    /// </summary>
+    public string[] ListTopics(string queue) => Read<string[]>(() =>
+    {
+        if (Table.Find(queue) is not { Queue: { } jobs } group)
+        {
+            return [];
+        }
+
+        IEnumerable<string> read = group.Offsets.Keys.Select(each => each.Topic).Distinct().Select(Topics.FindName).OfType<string>()
+            .Union(group.Members.Values.SelectMany(each => each.Topics)).Order(StringComparer.Ordinal);
+        return jobs.Policy is { Topic: var own } ? [own, .. read.Where(topic => topic != own)] : [.. read];
+    });
 
     public int FindMaxRunning(string queue) => Read(() => Table.Find(queue)?.Queue?.MaxRunning ?? 0);
 

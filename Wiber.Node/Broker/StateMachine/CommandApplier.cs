@@ -37,7 +37,6 @@ internal sealed class CommandApplier(AppliedState state)
             DeleteTopic delete => _topics.Apply(entry, delete),
             DeleteMessage delete => _topics.Apply(entry, delete),
             DeclareQueue { Topics.Count: > 0 } declare => _topics.Apply(entry, declare),
-            DeleteGroup delete => Apply(entry, delete),
             MaintainRuns maintain => Apply(entry, maintain),
             ReportSilence report => Apply(entry, report),
             GroupCommand group => ApplyOutcome.OfGroup(
@@ -113,18 +112,6 @@ internal sealed class CommandApplier(AppliedState state)
         }
 
         return ApplyOutcome.OfCommand(entry, status, changed?.Definition.Topic ?? "");
-    }
-
-    private ApplyOutcome Apply(LogEntry entry, DeleteGroup command)
-    {
-        bool isDeclared = state.Jobs.FindPolicy(command.Group) is not null;
-        GroupOutcome outcome = state.Groups.Apply(command, entry.Index, state.Changes.Groups, entry.Header.TimestampUs);
-        if (isDeclared && outcome.Status == GroupStatus.Deleted)
-        {
-            state.Jobs.NoteQueueDeletion(command.Group, entry.Index);
-        }
-
-        return ApplyOutcome.OfGroup(entry, outcome);
     }
 
     private ApplyOutcome Apply(LogEntry entry, MaintainRuns command)

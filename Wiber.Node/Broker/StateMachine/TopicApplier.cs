@@ -148,7 +148,6 @@ internal sealed class TopicApplier(AppliedState state)
             return null;
         }
 
-        Array.ForEach(queues, queue => state.Jobs.NoteQueueDeletion(queue, entry.Index));
         ulong? digest = null;
         foreach (SessionMember worker in state.Groups.ListSessions().Where(member => queues.Contains(member.Group)))
         {

@@ -30,7 +30,7 @@ internal sealed class MessageImport(string topic)
     /// <inheritdoc cref="JsonLines.PlainRemedy"/>
     internal string PlainRemedy { get; init; } = "";
 
-    /// <summary>The declared queue of the topic if the lines are its jobs, or null.</summary>
+    /// <summary>The queue of the topic if the lines are its jobs, or null.</summary>
     internal QueueDescription? Queue { get; init; }
 
     /// <summary>The parent of those jobs, or null.</summary>

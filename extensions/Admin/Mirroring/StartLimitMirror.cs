@@ -3,7 +3,7 @@ using Wiber.Client.Api.Groups;
 namespace Wiber.Client.Mirroring;
 
 /// <summary>
-/// Copies the policy of a queue with a rate limit or a deadline to start. A declared queue accepts no offsets, so the copy is deleted
+/// Copies the policy of a queue with a rate limit or a deadline to start. A queue accepts no offsets, so the copy is deleted
 /// and declared again when they or the policy change, as long as it has never run a job.
 /// </summary>
 internal sealed class StartLimitMirror(MirrorContext context, PatientCalls calls)

@@ -74,7 +74,8 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
     {
         string script = $$"""
             foreach ($run in @{ Queue = 'warm-up'; Time = $warmUp }, @{ Queue = 'measured'; Time = $seconds }) {
-                $null = Register-WiberHandler $topic { {{block}} } -Queue $run.Queue -Parallel 4 {{options}}
+                $null = New-WiberQueue $run.Queue -Topic $topic -RunExisting -TimeLimit 0 -KeepOutput:$false
+                $null = Register-WiberHandler $run.Queue { {{block}} } -Parallel 4 {{options}}
                 $first = (Get-WiberQueue $run.Queue).Done
                 $clock = [Diagnostics.Stopwatch]::StartNew()
                 do {
@@ -83,7 +84,7 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
                 } while ($clock.Elapsed.TotalSeconds -lt $run.Time -and $done -lt $stored)
                 $rate = ($done - $first) / $clock.Elapsed.TotalSeconds
                 if ($failure = (Get-WiberHandler).LastError) { throw $failure }
-                Unregister-WiberHandler $topic
+                Unregister-WiberHandler $run.Queue
             }
             $rate
             """;

@@ -4,6 +4,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Testing;
 using Wiber.Testing.Networks;
 
 namespace Wiber.Benchmarks.Links;
@@ -89,6 +90,11 @@ internal sealed class LinkBench(LinkShape shape, BenchmarkOptions options)
                 if (operation == LinkOperation.Send)
                 {
                     await direct.CreateTopicAsync(new NewTopic { Topic = topic, Partitions = 1 }, limit.Token);
+                }
+
+                if (operation == LinkOperation.Queue)
+                {
+                    await direct.EnsureQueueAsync(name, topic);
                 }
 
                 var cell = new LinkCell(operation, shared ?? own!, topic, name, input, count);

@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Testing;
 
 namespace Wiber.Trials.Corruptions;
 
@@ -29,6 +30,7 @@ internal sealed class Workload(int rounds)
     {
         await client.CreateTopicAsync(new NewTopic { Topic = Table, CleanupPolicy = CleanupPolicies.Compact });
         await client.CreateTopicAsync(new NewTopic { Topic = Filler, RetentionMessages = 1 });
+        await client.EnsureQueueAsync(Queue, Jobs);
     }
 
     /// <exception cref="FindingException">A response is wrong.</exception>
@@ -50,7 +52,7 @@ internal sealed class Workload(int rounds)
                 Group, new GroupCommit { Offsets = [new CommitOffset { Topic = Events, Partition = 0, Offset = Rounds + 1 }] }));
 
         GroupAssignment member =
-            await client.JoinGroupAsync(Queue, Worker, new GroupJoin { Topics = [Jobs], Queue = true, From = "earliest" });
+            await client.JoinGroupAsync(Queue, Worker, new GroupJoin { Topics = [Jobs], Queue = true });
         var request = new LeaseRequest { JoinedAt = member.JoinedAt, After = 0, Max = 10 };
         LeaseResponse lease = await client.LeaseAsync(Queue, Worker, request, TimeSpan.FromSeconds(5));
         Require("jobs", [$"{Rounds}"], lease.Messages.Select(job => job.GetText()));

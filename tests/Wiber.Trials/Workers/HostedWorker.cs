@@ -23,17 +23,17 @@ internal static class HostedWorker
         builder.Configuration["ConnectionStrings:wiber"] = Environment.GetEnvironmentVariable("WIBER_CONFIG");
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromSeconds(10));
         builder.AddWiber().UseJson(new JsonSerializerOptions());
-        builder.Services.AddWiberConsumer<Job>(
-            JobPlan.Topic,
-            JobPlan.Group,
-            (job, context, cancellationToken) => RunJobAsync(folder, worker, job, context, cancellationToken),
-            new WiberConsumerOptions
-            {
-                Queue = mode == WorkersOptions.QueueMode,
-                Parallel = int.Parse(parallel, CultureInfo.InvariantCulture),
-                Attempts = JobPlan.AttemptLimit,
-                FirstPause = TimeSpan.FromMilliseconds(JobPlan.BackoffMs),
-            });
+        var options = new WiberConsumerOptions
+        {
+            Parallel = int.Parse(parallel, CultureInfo.InvariantCulture),
+            Attempts = JobPlan.AttemptLimit,
+            FirstPause = TimeSpan.FromMilliseconds(JobPlan.BackoffMs),
+        };
+        Task HandleAsync(Job job, MessageContext context, CancellationToken stop) => RunJobAsync(folder, worker, job, context, stop);
+
+        _ = mode == WorkersOptions.QueueMode
+            ? builder.Services.AddWiberWorker<Job>(JobPlan.Group, HandleAsync, options)
+            : builder.Services.AddWiberConsumer<Job>(JobPlan.Topic, JobPlan.Group, HandleAsync, options);
         await builder.Build().RunAsync();
         return 0;
     }

@@ -74,7 +74,7 @@ internal static class JobCostTrial
             await client.PublishAsync(name, batch);
         }
 
-        await client.JoinGroupAsync(name, "idle", new GroupJoin { Topics = [name], Queue = true });
+        await client.EnsureQueueAsync(name);
     }
 
     private static async Task<TimeSpan> DrainAsync(WiberClient client, string name, int jobs, bool keepsOutput = false)

@@ -20,7 +20,6 @@ internal sealed class QueueSteering(TestCluster cluster, string folder)
     private const int Limit = 6;
     private const int PostponeMs = 1_500;
     private const int EndlessMs = 3_600_000;
-    private const int Expiring = 60;
     private const int Unfinished = 40;
     private const long AcknowledgementUs = 5_000_000;
 
@@ -53,15 +52,13 @@ internal sealed class QueueSteering(TestCluster cluster, string folder)
     {
         CheckRecords(history);
         int scheduled = await CheckScheduleAsync(history);
-        await _client.PublishAsync(JobPlan.Topic, [.. Enumerable.Repeat(ToMessage(Scheduled, 1), Expiring + Unfinished)]);
-        await _client.AlterTopicAsync(JobPlan.Topic, new TopicSettings { RetentionMessages = Unfinished });
-        await TestCluster.WaitUntilAsync(async () => (await _client.GetGroupAsync(JobPlan.Group)).Lag == Unfinished, "retention");
+        await _client.PublishAsync(JobPlan.Topic, [.. Enumerable.Repeat(ToMessage(Scheduled, 1), Unfinished)]);
 
         GroupDescription queue = await _client.GetGroupAsync(JobPlan.Group);
         (QueueJobs jobs, long published) = (queue.Jobs!, queue.Partitions.Sum(each => each.EndOffset));
         long[] counts = [jobs.Done, jobs.Dead, jobs.Cancelled, jobs.Expired, jobs.Waiting + jobs.Running + jobs.Retrying];
         int dead = history.DeadLetters.Count;
-        long[] expected = [history.Jobs.Count - dead + scheduled, dead, _cancelledAt.Count, Expiring, Unfinished];
+        long[] expected = [history.Jobs.Count - dead + scheduled, dead, _cancelledAt.Count, 0, Unfinished];
         Console.WriteLine($"{published} published; done + dead + cancelled + expired + unfinished: {string.Join(" + ", counts)}");
         Require(counts.Sum() == published && counts.SequenceEqual(expected), $"the counts should be {string.Join(" + ", expected)}");
         return _findings;

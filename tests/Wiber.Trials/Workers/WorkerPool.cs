@@ -117,11 +117,14 @@ internal sealed class WorkerPool(TestCluster cluster, string mode, string folder
         string attempts = $"{JobPlan.AttemptLimit}";
         string pause = $"{JobPlan.BackoffMs}ms";
         ProcessStartInfo cli = ConsoleExecutable.CreateStart();
+        string[] run = mode == WorkersOptions.QueueMode
+            ? ["queue", "run", JobPlan.Group, "--stdin"]
+            : ["run", JobPlan.Topic, "--group", JobPlan.Group];
         string[] command = kind switch
         {
             Shell =>
             [
-                cli.FileName, .. cli.ArgumentList, "run", JobPlan.Topic, $"--{mode}", JobPlan.Group, "--attempts", attempts,
+                cli.FileName, .. cli.ArgumentList, .. run, "--attempts", attempts,
                 "--pause", pause, "--parallel", parallel, "--request-timeout", "60",
                 "--", "bash", Path.Combine(scripts, "job.sh"), folder, name,
             ],

@@ -55,6 +55,11 @@ internal sealed class WorkersTrial(WorkersOptions options, TestCluster cluster, 
     {
         // A queue must share even one partition. A group needs one for each worker.
         await cluster.Client.CreateTopicAsync(new NewTopic { Topic = JobPlan.Topic, Partitions = options.IsQueue ? 1 : 16 });
+        if (options.IsQueue)
+        {
+            await cluster.Client.EnsureQueueAsync(JobPlan.Group, JobPlan.Topic);
+        }
+
         using var pool = new WorkerPool(cluster, options.Mode, folder);
         for (int slot = 0; slot < WorkerPool.Size; slot++)
         {

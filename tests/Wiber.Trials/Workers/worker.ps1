@@ -14,8 +14,9 @@ param(
 $ErrorActionPreference = 'Stop'
 Import-Module $Module
 
-$options = @{ $Mode = $Name; Attempts = $Attempts; Pause = $Pause; Parallel = $Parallel; RequestTimeout = 60 }
-$null = Register-WiberHandler $Topic @options -ScriptBlock {
+$options = $Mode -eq 'queue' ? @{ Topic = $Name } : @{ Topic = $Topic; Group = $Name }
+$options += @{ Attempts = $Attempts; Pause = $Pause; Parallel = $Parallel; RequestTimeout = 60 }
+$null = Register-WiberHandler @options -ScriptBlock {
     $began = [long] (([datetime]::UtcNow - [datetime]::UnixEpoch).Ticks / 10d)
     $job = $_.Payload | ConvertFrom-Json
     $record = "$using:Worker $($job.Number) $began"

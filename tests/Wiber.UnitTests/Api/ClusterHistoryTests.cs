@@ -47,6 +47,12 @@ public sealed class ClusterHistoryTests : IAsyncLifetime
     {
         var done = new ConcurrentQueue<string>();
         using var stop = new CancellationTokenSource();
+
+        if (isQueue)
+        {
+            await _client.EnsureQueueAsync("g", "t");
+        }
+
         await using GroupConsumer consumer = await GroupConsumer.JoinAsync(
             _client, "g", new() { Topics = ["t"], Queue = isQueue, CommitInterval = TimeSpan.FromMilliseconds(50) });
         Task handling = consumer.HandleAsync(

@@ -11,6 +11,7 @@ using Wiber.Client.Hosting;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 using Wiber.Client.Telemetry;
+using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;
 
@@ -190,14 +191,22 @@ public sealed class TelemetryTests(SingleNode node) : IClassFixture<SingleNode>,
     private async Task<IReadOnlyList<Message>> ReadAsync() =>
         (await _client.FetchAsync(_topic, FetchStart.Earliest, consistency: ReadConsistency.Linearizable)).Messages;
 
-    private Task<GroupConsumer> JoinAsync(bool queue, int parallel) => GroupConsumer.JoinAsync(_client, _topic, new()
+    private async Task<GroupConsumer> JoinAsync(bool queue, int parallel)
     {
-        Topics = [_topic],
-        Queue = queue,
-        Parallel = parallel,
-        SessionTimeout = TimeSpan.FromMinutes(2),
-        Retry = new RetryOptions { FirstPause = TimeSpan.Zero },
-    });
+        if (queue)
+        {
+            await _client.EnsureQueueAsync(_topic);
+        }
+
+        return await GroupConsumer.JoinAsync(_client, _topic, new()
+        {
+            Topics = [_topic],
+            Queue = queue,
+            Parallel = parallel,
+            SessionTimeout = TimeSpan.FromMinutes(2),
+            Retry = new RetryOptions { FirstPause = TimeSpan.Zero },
+        });
+    }
 
     private Activity[] SpansOf(string operation) => [.. _spans.Where(span => span.OperationName == $"{operation} {_topic}")];
 

@@ -44,6 +44,7 @@ public sealed partial class AlertMetricsTests(SingleNode node) : IClassFixture<S
         await TestCluster.WaitUntilAsync(
             () => Task.FromResult(node.Broker.ClusterVersion >= ClusterVersion.Archive), "a cluster version with queues");
         await SendAsync(HttpMethod.Post, "/v1/topics/jobs/messages", """{"payload":"a"}""");
+        await SendAsync(HttpMethod.Put, "/v1/queues/q?from=earliest", """{"topic":"jobs"}""");
         JsonElement joined =
             await SendAsync(HttpMethod.Put, Member, """{"topics":["jobs"],"queue":true,"sessionTimeoutMs":300000}""");
         await SendAsync(HttpMethod.Post, $"{Member}/leases?waitMs=20000",

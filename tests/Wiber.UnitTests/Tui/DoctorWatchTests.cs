@@ -183,6 +183,7 @@ public sealed class DoctorWatchTests(GuardedNode node) : IClassFixture<GuardedNo
     {
         using WiberClient client = Connect();
         await client.PublishAsync(topic, "job");
+        await client.EnsureQueueAsync(queue, topic);
         GroupAssignment joined =
             await client.JoinGroupAsync(queue, "w", new() { Topics = [topic], Queue = true, SessionTimeoutMs = 300_000 });
         var request = new LeaseRequest { JoinedAt = joined.JoinedAt, After = 0, Attempts = 1 };

@@ -58,8 +58,9 @@ public sealed class ProgramJobTests(SingleNode node) : IClassFixture<SingleNode>
     [Fact]
     public async Task A_done_job_keeps_standard_error_apart_from_its_result()
     {
+        await _client.CreateQueueAsync(_name);
         await RunAsync(
-            ["0", "1"], "--attempts", "1", "--keep-output", "--", Dotnet, Steps, "write|stdout|out", "write|stderr|err", "require|%INPUT%|0");
+            ["0", "1"], "--attempts", "1", "--", Dotnet, Steps, "write|stdout|out", "write|stderr|err", "require|%INPUT%|0");
 
         JobOutput done = (await _client.GetJobOutputAsync(await GetJobAsync(0)))!;
         Assert.Equal(("out", "err"), (done.GetText(), done.StandardError));
@@ -72,9 +73,10 @@ public sealed class ProgramJobTests(SingleNode node) : IClassFixture<SingleNode>
     {
         const string Flood = "seq 400000; seq 400000 >&2";
 
+        await _client.CreateQueueAsync(_name);
         await RunAsync(
             [Flood, $"{Flood}; exit 1", "echo start; seq 400000 | tr '\\n' '\\r'; printf '\\nresult\\n'", "printf 'a\\rb'"],
-            "--attempts", "1", "--keep-output", "--", "sh");
+            "--attempts", "1", "--", "sh");
 
         foreach (int offset in (int[])[0, 1])
         {
@@ -102,8 +104,8 @@ public sealed class ProgramJobTests(SingleNode node) : IClassFixture<SingleNode>
     [UnixFact(NeedsShell)]
     public async Task A_payload_file_is_private_and_temporary_and_leaves_standard_input_empty()
     {
-        await RunAsync(
-            ["S\ntext"], "--payload-file", "--keep-output", "--", "sh", "-c", "f=$WIBER_MESSAGE_PAYLOAD_FILE; find $f -perm 600; cat - $f");
+        await _client.CreateQueueAsync(_name);
+        await RunAsync(["S\ntext"], "--stdin", "false", "--", "sh", "-c", "f=$WIBER_MESSAGE_PAYLOAD_FILE; find $f -perm 600; cat - $f");
 
         string[] printed = (await _client.GetJobOutputAsync(await GetJobAsync(0)))!.GetText().Split('\n', 2);
         Assert.Equal("S\ntext", printed[1]);
@@ -169,12 +171,14 @@ public sealed class ProgramJobTests(SingleNode node) : IClassFixture<SingleNode>
     /// <summary>Returns the arguments of a worker for the jobs.</summary>
     private async Task<string[]> PublishAsync(string[] jobs)
     {
+        await _client.EnsureQueueAsync(_name);
         await _client.PublishAsync(_name, [.. jobs.Select(job => OutgoingMessage.Text(job))]);
-        return ["run", _name, "--queue", _name, "--max", $"{jobs.Length}", "--request-timeout", "60", "-c", $"{node.Http.BaseAddress}"];
+        return ["queue", "run", _name, "--max", $"{jobs.Length}", "--request-timeout", "60", "-c", $"{node.Http.BaseAddress}"];
     }
 
     private async Task<string> RunAsync(string[] jobs, params string[] args)
     {
+        args = args.Contains("--stdin") ? args : ["--stdin", .. args];
         ConsoleRun run = await ConsoleRun.OfAsync([.. await PublishAsync(jobs), .. args], cancellationToken: _deadline.Token);
         Assert.True(run.ExitCode == 0, run.Error);
         return run.Error;
@@ -184,7 +188,7 @@ public sealed class ProgramJobTests(SingleNode node) : IClassFixture<SingleNode>
     private async Task RunInShellAsync(string[] jobs, string script)
     {
         ProcessStartInfo wiber = ConsoleExecutable.CreateStart();
-        string[] worker = [wiber.FileName, .. wiber.ArgumentList, .. await PublishAsync(jobs), "--attempts", "1", "--", "sh"];
+        string[] worker = [wiber.FileName, .. wiber.ArgumentList, .. await PublishAsync(jobs), "--stdin", "--attempts", "1", "--", "sh"];
         using Process shell = Process.Start(new ProcessStartInfo("sh", ["-c", script, "sh", .. worker]) { WorkingDirectory = _folder })!;
         try
         {

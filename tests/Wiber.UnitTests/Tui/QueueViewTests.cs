@@ -1,6 +1,5 @@
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Consuming;
 using Wiber.Testing.Jobs;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Monitor.Actions;
@@ -161,20 +160,17 @@ public sealed class QueueViewTests(SingleNode node) : IClassFixture<SingleNode>,
     }
 
     [Fact]
-    public async Task A_worker_for_another_topic_is_rejected_and_a_mistyped_queue_is_reported()
+    public async Task A_queue_is_declared_on_a_topic_and_a_mistyped_one_is_rejected()
     {
-        await _client.CreateQueueAsync("rendering");
+        Assert.Contains("on topic videos", (await PipeAsync("queue", "create", "rendering", "--topic", "videos")).Output, StringComparison.Ordinal);
 
-        WiberApiException rejected = await Assert.ThrowsAsync<WiberApiException>(
-            () => GroupConsumer.JoinAsync(_client, "rendering", new() { Topics = ["videos"], Queue = true }));
-        await using GroupConsumer mistyped = await GroupConsumer.JoinAsync(_client, "rendrng", new() { Topics = ["videos"], Queue = true });
+        ConsoleRun mistyped = await PipeAsync("receive", "videos", "--queue", "rendrng");
 
-        Assert.Contains("not in \"videos\"; join it with JoinQueueAsync", rejected.Detail, StringComparison.Ordinal);
-        Assert.Empty((await _client.GetGroupAsync("rendering")).Members);
-        Assert.Contains("without a policy (did you mean \"rendering\"?)", mistyped.Warning, StringComparison.Ordinal);
-        Assert.Contains("did you mean \"rendering\"?", (await PipeAsync("groups", "limit", "renderinq", "4")).Error, StringComparison.Ordinal);
-        await Assert.ThrowsAsync<WiberApiException>(() => _client.GetGroupAsync("renderinq"));
-        Assert.Empty((await PipeAsync("groups", "limit", "rendering", "4")).Error);
+        Assert.Contains(
+            "did you mean \"rendering\"? Otherwise, declare it with wiber queue create rendrng --topic videos or",
+            mistyped.Error,
+            StringComparison.Ordinal);
+        await Assert.ThrowsAsync<WiberApiException>(() => _client.GetGroupAsync("rendrng"));
     }
 
     [Fact]

@@ -11,6 +11,7 @@ using Wiber.Client.Processes;
 using Wiber.Testing;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Handlers;
+using Wiber.UnitTests.Api.Jobs;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;
 using static Wiber.UnitTests.Tui.StepProgram;
@@ -24,11 +25,13 @@ namespace Wiber.UnitTests.Tui;
 public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("wiber-run-").FullName;
+    private readonly SingleNode _node;
     private readonly WiberClient _client;
     private readonly string _config;
 
     public RunTests(SingleNode node)
     {
+        _node = node;
         _client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         _config = Path.Combine(_folder, ClusterConfig.DefaultFileName);
         ClusterConfig cluster = node.Cluster;
@@ -64,11 +67,12 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     [Fact]
     public async Task A_queue_is_consumed_described_paused_and_reset()
     {
+        await _client.EnsureQueueAsync("q", "jobs");
         await _client.PublishAsync(
             "jobs", [OutgoingMessage.Text("good"), OutgoingMessage.Text("bad"), OutgoingMessage.Text("rest")]);
 
         ConsoleRun run = await ConsoleRun.OfAsync(
-            ["run", "jobs", "--config", _config, "--queue", "q", "--attempts", "1", "--max", "2", "--", Dotnet, Steps, "require|%INPUT%|good"]);
+            ["queue", "run", "q", "--stdin", "--config", _config, "--attempts", "1", "--max", "2", "--", Dotnet, Steps, "require|%INPUT%|good"]);
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.StartsWith("queue q: paused", await SucceedAsync("groups", "pause", "q"), StringComparison.Ordinal);
@@ -209,9 +213,10 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
             return;
         }
 
+        await _client.EnsureQueueAsync("typed");
         await _client.PublishAsync("typed", OutgoingMessage.Text($": > {Out}; while [ -e {Out} ]; do sleep 0.05; done"));
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
-        using Process terminal = StartOnTerminal("run typed --queue typed --shutdown-grace 1m");
+        using Process terminal = StartOnTerminal("queue run typed --stdin --shutdown-grace 1m");
         try
         {
             while (!File.Exists(Out))
@@ -244,9 +249,10 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
             return;
         }
 
+        await _client.EnsureQueueAsync("trapped");
         await _client.PublishAsync("trapped", OutgoingMessage.Text($"trap 'exit 0' INT; : > {Out}; while :; do sleep 0.05; done"));
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
-        using Process terminal = StartOnTerminal("run trapped --queue trapped");
+        using Process terminal = StartOnTerminal("queue run trapped --stdin");
         try
         {
             while (!File.Exists(Out))
@@ -273,9 +279,10 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
             return;
         }
 
+        await _client.EnsureQueueAsync("prompted");
         await _client.PublishAsync("prompted", OutgoingMessage.Text("echo password: > /dev/tty"));
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
-        using Process terminal = StartOnTerminal("run prompted --queue prompted --attempts 1 --max 1");
+        using Process terminal = StartOnTerminal("queue run prompted --stdin --attempts 1 --max 1");
         try
         {
             Assert.Contains("password:", await terminal.StandardOutput.ReadToEndAsync(deadline.Token), StringComparison.Ordinal);
@@ -296,12 +303,13 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
             $"unless|{Out}.1|write|%WIBER_MESSAGE_POSTPONE_FILE%|1h\n;write|{Out}.1|%WIBER_MESSAGE_ATTEMPT%\n",
             $"succeed-at-sigterm;write|{Out}|;await|{Out}.never",
         ];
+        await _client.EnsureQueueAsync("steer");
         await _client.PublishAsync("steer", [.. scripts.Select((script, i) => OutgoingMessage.Text(script) with { Id = $"job{i}" })]);
         await _client.LimitQueueAsync("steer", 2);
-        Assert.Contains("\"maxRunning\":1", await SucceedAsync("groups", "limit", "steer", "1", "--json"), StringComparison.Ordinal);
+        Assert.Contains("\"maxRunning\":1", await SucceedAsync("queue", "set", "steer", "--max-running", "1", "--json"), StringComparison.Ordinal);
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
         Task<ConsoleRun> worker = ConsoleRun.OfAsync(
-            ["run", "steer", "-c", _config, "--queue", "steer", "--pause", "1h", "--max", "3", "--", Dotnet, Steps],
+            ["queue", "run", "steer", "--stdin", "-c", _config, "--pause", "1h", "--max", "3", "--", Dotnet, Steps],
             cancellationToken: deadline.Token);
         await ScriptedGroupNode.WaitAsync(() => File.Exists(Out), "the last job");
 
@@ -332,13 +340,12 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         Task<ConsoleRun> RunAsync(params string[] args) => ConsoleRun.OfAsync([.. args, "-c", _config]);
 
         OutgoingMessage job = OutgoingMessage.Text("exit|1") with { Id = "bad" };
+        await _client.EnsureQueueAsync("early");
         await _client.PublishAsync("early", job);
         Task<ConsoleRun> byPosition = RunAsync("jobs", "wait", "early", "early@0", "--within", "2m");
         Assert.Equal(ExitCode.NoLeader, (await RunAsync("jobs", "wait", "early", "--within", "300ms")).ExitCode);
-        await _client.LimitQueueAsync("early", 1);
-        Assert.Equal(ExitCode.NoLeader, (await RunAsync("jobs", "wait", "early", "--within", "300ms")).ExitCode);
 
-        await ConsoleRun.OfAsync(["run", "early", "-c", _config, "--queue", "early", "--max", "1", "--attempts", "1", "--", Dotnet, Steps]);
+        await ConsoleRun.OfAsync(["queue", "run", "early", "--stdin", "-c", _config, "--max", "1", "--attempts", "1", "--", Dotnet, Steps]);
         Assert.StartsWith("1 dead", (await byPosition).Output, StringComparison.Ordinal);
         ConsoleRun late = await RunAsync("jobs", "wait", "early");
         Assert.Equal(ExitCode.Failed, late.ExitCode);
@@ -363,6 +370,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     public async Task A_wait_fails_for_a_job_that_expired_before_it()
     {
         await _client.PublishAsync("stale", [OutgoingMessage.Text("a"), OutgoingMessage.Text("b"), OutgoingMessage.Text("c")]);
+        await _node.StoreOldQueueAsync("stale", "stale");
         await SucceedAsync("receive", "stale", "--queue", "stale", "--max", "1");
         await SucceedAsync("jobs", "cancel", "stale", "stale@2");
         await _client.AlterTopicAsync("stale", new TopicSettings { RetentionMessages = 1 });
@@ -384,35 +392,33 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
             Assert.Contains($"queue \"clips\" does not exist; {hint} (unknown_group)", run.Error, StringComparison.Ordinal);
         }
 
-        await FailsAsync("`wiber queue list` lists the queues", "clips");
+        const string Declare = "declare it with wiber queue create clips or New-WiberQueue clips";
+        await FailsAsync(Declare, "clips");
+        await FailsAsync(Declare, "wait", "clips");
 
-        await _client.PublishAsync("clips", OutgoingMessage.Text("intro"));
-        await _client.PublishAsync("stills", OutgoingMessage.Text("poster"));
-        await SucceedAsync("receive", "stills", "--queue", "resize", "--max", "1");
-        await FailsAsync("clips is a topic; to run its messages as jobs, declare the queue with wiber queue create", "clips");
-
-        await SucceedAsync("receive", "clips", "--queue", "encode", "--max", "1");
-        await FailsAsync("clips is a topic, so specify one of its queues: encode", "clips");
-        await FailsAsync("clips is a topic, so specify one of its queues: encode", "cancel", "clips", "clips@0");
+        await _client.EnsureQueueAsync("encode", "clips");
+        await FailsAsync($"did you mean \"encode\"? Otherwise, {Declare}", "clips");
+        await FailsAsync($"did you mean \"encode\"? Otherwise, {Declare}", "cancel", "clips", "clips@0");
     }
 
     [Fact]
-    public async Task A_wait_ends_if_its_queue_or_topic_is_missing()
+    public async Task A_wait_warns_of_a_missing_worker_and_ends_if_its_queue_is_missing()
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         var notice = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         var control = new JobControl(_client, "absent", _ => { }) { Warn = notice.SetResult };
         JobRange[] jobs = [new() { Topic = "absent", Partition = 0, Offset = 0 }];
-        static async Task FailsAsync(string code, Task wait) => Assert.Equal(code, (await Assert.ThrowsAsync<WiberApiException>(() => wait)).Code);
+        static async Task FailsAsync(Task wait) => Assert.Equal("unknown_group", (await Assert.ThrowsAsync<WiberApiException>(() => wait)).Code);
 
-        await FailsAsync("unknown_group", _client.WaitForJobsAsync("absent", jobs, cancellationToken: deadline.Token));
-        await FailsAsync("unknown_topic", control.WaitAsync(jobs, null, deadline.Token));
+        await FailsAsync(_client.WaitForJobsAsync("absent", jobs, cancellationToken: deadline.Token));
+        await FailsAsync(control.WaitAsync(jobs, null, deadline.Token));
 
-        await _client.LimitQueueAsync("absent", 1);
+        await _client.EnsureQueueAsync("absent");
+        await _client.StartJobAsync("absent", "job");
         Task waiting = control.WaitAsync(default(JobFilter), null, deadline.Token);
-        Assert.Contains("first worker", await notice.Task.WaitAsync(deadline.Token), StringComparison.Ordinal);
+        Assert.Contains("has no worker", await notice.Task.WaitAsync(deadline.Token), StringComparison.Ordinal);
         await _client.DeleteGroupAsync("absent");
-        await FailsAsync("unknown_group", waiting);
+        await FailsAsync(waiting);
     }
 
     [Fact]
@@ -439,10 +445,11 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     [Fact]
     public async Task A_postponement_that_is_too_long_fails_the_job()
     {
+        await _client.EnsureQueueAsync("too-late");
         await _client.PublishAsync("too-late", OutgoingMessage.Text("write|%WIBER_MESSAGE_POSTPONE_FILE%|999d"));
 
         ConsoleRun run = await ConsoleRun.OfAsync(
-            ["run", "too-late", "-c", _config, "--queue", "too-late", "--max", "1", "--attempts", "1", "--", Dotnet, Steps]);
+            ["queue", "run", "too-late", "--stdin", "-c", _config, "--max", "1", "--attempts", "1", "--", Dotnet, Steps]);
 
         Assert.Contains("a duration of at most 366d", run.Error, StringComparison.Ordinal);
     }

@@ -9,7 +9,7 @@ using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Tui;
 
-/// <summary>Goal: the CLI deletes any topic of a declared queue, and names what the queue loses.</summary>
+/// <summary>Goal: the CLI deletes any topic of a queue, and names what the queue loses.</summary>
 public sealed class TopicDeletionTests(SingleNode node) : IClassFixture<SingleNode>
 {
     [Theory]
@@ -21,10 +21,9 @@ public sealed class TopicDeletionTests(SingleNode node) : IClassFixture<SingleNo
         await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Broker.Supports(ClusterFeature.JobRows)), "the newest cluster version");
         using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         await client.PublishAsync(topic, "job");
-        await client.JoinGroupAsync($"of-{topic}", "m", new GroupJoin { Topics = [topic], Queue = true });
-        await client.AlterQueueAsync($"of-{topic}", new QueuePolicy());
+        await client.CreateQueueAsync($"of-{topic}", new QueuePolicy { Topic = topic }, runExisting: true);
         string[] delete = ["topics", "delete", topic + suffix, "--config", node.Http.BaseAddress!.ToString()];
-        string expected = $"the declared queue \"of-{topic}\" {loss}";
+        string expected = $"queue \"of-{topic}\" {loss}";
         using var prompt = new StringWriter();
         var terminal = new CommandStreams { Input = Stream.Null, Output = TextWriter.Null, Error = prompt, IsInputTerminal = true };
 

@@ -119,6 +119,11 @@ public sealed class WorkerServiceTests
         Assert.Equal("run --group g --pause 2s --json -- videos render --user", string.Join(' ', run));
         Assert.Empty(root.Parse(run).Errors);
         Assert.Throws<CommandException>(() => WorkerInstallVerb.ListRunArguments(root.Parse("worker install w videos -- render")));
+        Assert.Contains(
+            "wiber queue create q --topic videos",
+            Assert.Throws<CommandException>(
+                () => WorkerInstallVerb.ListRunArguments(root.Parse("worker install w videos --queue q -- render"))).Message,
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -126,9 +131,6 @@ public sealed class WorkerServiceTests
     [InlineData("render --parallel 4 --stdin -- python3 render.py", "queue run --parallel 4 --stdin -- render python3 render.py")]
     [InlineData("w --queue render -- ./render -v", "queue run -- render ./render -v")]
     [InlineData("w --queue render -- dotnet render.dll", "queue run -- render dotnet render.dll")]
-    [InlineData("w dotnet --queue render -- dotnet", "run --queue render -- dotnet dotnet")]
-    [InlineData("w --queue render -- dotnet dotnet", "run --queue render -- dotnet dotnet")]
-    [InlineData("w --queue render -- videos ./render", "run --queue render -- videos ./render")]
     public void Without_a_topic_the_service_is_the_worker_of_queue_run(string given, string expected)
     {
         RootCommand root = WiberCommandLine.Create(new CommandStreams { Input = Stream.Null, Output = TextWriter.Null, Error = TextWriter.Null });

@@ -48,7 +48,7 @@ async Task<string> ReadLettersAsync(IAsyncEnumerable<Message> messages) =>
 
 async Task RequestAsync()
 {
-    await using GroupConsumer worker = await GroupConsumer.JoinAsync(client, "workers", new() { Topics = ["jobs"], Queue = true });
+    await using GroupConsumer worker = await GroupConsumer.JoinAsync(client, "workers", new() { Topics = ["jobs"] });
     using var stop = new CancellationTokenSource();
     Task working = worker.HandleAsync((job, abort) => client.ReplyAsync(job, $"{job.GetText()} done", abort), stop.Token);
     Expect("job done", (await client.RequestAsync("jobs", "job", new() { Timeout = TimeSpan.FromMinutes(1) })).GetText());

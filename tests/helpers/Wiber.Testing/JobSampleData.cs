@@ -18,7 +18,8 @@ public static class JobSampleData
         WiberClient client = cluster.Client;
         await client.CreateTopicAsync(new NewTopic { Topic = Name, DeleteFinished = true });
         await client.PublishAsync(Name, [OutgoingMessage.Text("waiting"), OutgoingMessage.Text("cancelled")]);
-        await client.JoinGroupAsync(Name, "worker", new GroupJoin { Topics = [Name], Queue = true, From = "earliest" });
+        await client.EnsureQueueAsync(Name);
+        await client.JoinGroupAsync(Name, "worker", new GroupJoin { Topics = [Name], Queue = true });
         await client.CancelJobsAsync(Name, [new JobRange { Topic = Name, Partition = 0, Offset = 1 }]);
         await client.LimitQueueAsync(Name, maxRunning: 3);
         await client.CreateScheduleAsync(

@@ -18,6 +18,7 @@ public static class OutputSampleData
         // The sample must outlive the default retention of output.
         await client.CreateTopicAsync(new NewTopic { Topic = $"{Name}.job-output", RetentionMs = 3_650 * TimeSpan.MillisecondsPerDay });
         await client.PublishAsync(Name, [OutgoingMessage.Text("good"), OutgoingMessage.Text("bad")]);
+        await client.EnsureQueueAsync(Name);
         await using GroupConsumer worker =
             await GroupConsumer.JoinAsync(client, Name, new() { Topics = [Name], Queue = true, Retry = new() { Attempts = 1 } });
         _ = worker.HandleAsync((job, stop) =>

@@ -30,6 +30,7 @@ public static class TeamSampleData
             Prices, [OutgoingMessage.Text("old") with { Key = "tea" }, OutgoingMessage.Text("new") with { Key = "tea" }]);
 
         await client.PublishAsync(Tasks, [OutgoingMessage.Text("first"), OutgoingMessage.Text("done"), OutgoingMessage.Text("last")]);
+        await client.EnsureQueueAsync(Queue, Tasks);
         (LeaseRequest request, LeaseResponse lease) = await LeaseAllAsync(client);
         await client.LeaseAsync(
             Queue, "worker", request with { After = lease.Lease, Max = 0, Acknowledged = [Job(1)], Released = [Job(0), Job(2)] });
@@ -58,7 +59,7 @@ public static class TeamSampleData
     private static async Task<(LeaseRequest Request, LeaseResponse Response)> LeaseAllAsync(WiberClient client)
     {
         GroupAssignment member = await client.JoinGroupAsync(
-            Queue, "worker", new GroupJoin { Topics = [Tasks], Queue = true, From = "earliest" });
+            Queue, "worker", new GroupJoin { Topics = [Tasks], Queue = true });
         var request = new LeaseRequest { JoinedAt = member.JoinedAt, After = 0, Max = 10 };
         return (request, await client.LeaseAsync(Queue, "worker", request));
     }

@@ -23,7 +23,7 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
 
     private const int ReadsPerPage = 10;
 
-    /// <summary>Null unless the queue is declared.</summary>
+    /// <summary>Null unless the queue has a policy.</summary>
     private readonly string? _topic = broker.Jobs.FindPolicy(reader.Queue)?.Topic;
 
     private string Topic => field ??= RequireTopic();
@@ -165,7 +165,7 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
 
     private string RequireTopic()
     {
-        caller.Require(ClientAction.ReadTopic, _topic ?? throw DeclaredQueues.Unknown(broker, caller, reader.Queue));
+        caller.Require(ClientAction.ReadTopic, _topic ?? throw new ProblemException(QueueRules.NoPolicy(broker, caller, reader.Queue)));
         return _topic;
     }
 

@@ -19,7 +19,7 @@ using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 namespace Wiber.Node.Api.Jobs.Legacy;
 
 /// <summary>
-/// Counts, moves and deletes the messages that wait in <see cref="PlannedDelivery.WaitingTopic"/> for a declared queue's
+/// Counts, moves and deletes the messages that wait in <see cref="PlannedDelivery.WaitingTopic"/> for a queue's
 /// topic. They come from earlier releases, and from a publish to the topic instead of the queue.
 /// </summary>
 internal sealed class DelayedMessages(

@@ -2,7 +2,7 @@ namespace Wiber.Client.Api.Groups;
 
 /// <summary>
 /// The topics and dead letters that belong to queues, which views for people fold into their queue. They are the letters and records of
-/// every topic that a queue reads, and the topic that a declared queue has under its own name.
+/// every topic that a queue reads, and the topic that a queue has under its own name.
 /// </summary>
 internal sealed class OwnTopics
 {

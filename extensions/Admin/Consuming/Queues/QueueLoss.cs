@@ -6,7 +6,7 @@ using Wiber.Client.Transport;
 
 namespace Wiber.Client.Consuming.Queues;
 
-/// <summary>Describes what declared queues lose with a topic, for prompts, warnings and the node's log.</summary>
+/// <summary>Describes what queues lose with a topic, for prompts, warnings and the node's log.</summary>
 internal static class QueueLoss
 {
     private const int RequestsMax = 8;
@@ -14,7 +14,7 @@ internal static class QueueLoss
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Lists the declared queues that the client can find in time. A failure is ignored, so that it prevents no deletion.
+    /// Lists the queues that the client can find in time. A failure is ignored, so that it prevents no deletion.
     /// </summary>
     public static async Task<List<(string Queue, string Topic)>> FindQueuesAsync(WiberClient client, CancellationToken cancellationToken)
     {
@@ -32,7 +32,7 @@ internal static class QueueLoss
     }
 
     /// <summary>One clause for each of the queues that a topic belongs to.</summary>
-    /// <param name="queues">The declared queues, each with the topic of its jobs.</param>
+    /// <param name="queues">The queues, each with the topic of its jobs.</param>
     /// <param name="topic">The topic.</param>
     /// <param name="isDeleted">Whether the topic is deleted, instead of only its messages.</param>
     public static string[] Describe(IEnumerable<(string Queue, string Topic)> queues, string topic, bool isDeleted = true)
@@ -53,7 +53,7 @@ internal static class QueueLoss
                }
                where loss is not null
                orderby each.Queue
-               select $"the declared queue \"{TerminalText.Escape(each.Queue)}\" {loss}",
+               select $"queue \"{TerminalText.Escape(each.Queue)}\" {loss}",
         ];
     }
 
@@ -65,7 +65,7 @@ internal static class QueueLoss
         }
         catch (Exception error) when (error is WiberApiException or OperationCanceledException)
         {
-            // A queue without a policy, a missing right, or a cluster that the deletion will report as down.
+            // A missing right, or a cluster that the deletion will report as down.
         }
     }
 }

@@ -10,16 +10,7 @@ internal static class QueueReset
     public static async Task<(GroupDescription Group, string? Warning)> RunAsync(
         WiberClient client, string group, GroupReset reset, CancellationToken cancellationToken)
     {
-        GroupDescription? before = await TryReadAsync(client.GetGroupAsync(group, cancellationToken)!).ConfigureAwait(false);
-        if (before?.Jobs?.Policy is not null && await WouldSkipAsync(client, before, reset, cancellationToken).ConfigureAwait(false))
-        {
-            throw new WiberApiException(
-                "invalid_argument",
-                400,
-                $"queue {group} has unfinished jobs before the new position, which would still run; cancel them, let them finish, or "
-                + "reset to an earlier position or to latest");
-        }
-
+        GroupDescription? before = await TryDescribeAsync(client, group, cancellationToken).ConfigureAwait(false);
         GroupDescription after = await client.ResetGroupAsync(group, reset, cancellationToken).ConfigureAwait(false);
         if (after.Jobs is not { } jobs)
         {
@@ -39,30 +30,14 @@ internal static class QueueReset
         return (after, string.Join("; ", effects.OfType<string>()) is [_, ..] text ? $"queue {group} is reset, but {text}" : null);
     }
 
-    private static async Task<bool> WouldSkipAsync(
-        WiberClient client, GroupDescription queue, GroupReset reset, CancellationToken cancellationToken)
-    {
-        GroupPartition[] partitions = [.. queue.Partitions.Where(
-            each => each.Topic == reset.Topic && (reset.Partition ?? each.Partition) == each.Partition)];
-        if (reset.Time is null)
-        {
-            return partitions.Any(each => each.Lag > 0 && each.Offset < reset.Offset);
-        }
-
-        Message? oldest = await TryReadAsync(client.FindOldestUnfinishedAsync(queue with { Partitions = partitions }, cancellationToken))
-            .ConfigureAwait(false);
-        return oldest?.Timestamp < reset.Time;
-    }
-
     private static string Count(long count, string singular, string plural) => $"{count} {(count == 1 ? singular : plural)}";
 
     /// <summary>A reset can create its group, and must not fail for the sake of its warning.</summary>
-    private static async Task<T?> TryReadAsync<T>(Task<T?> read)
-        where T : class
+    private static async Task<GroupDescription?> TryDescribeAsync(WiberClient client, string group, CancellationToken cancellationToken)
     {
         try
         {
-            return await read.ConfigureAwait(false);
+            return await client.GetGroupAsync(group, cancellationToken).ConfigureAwait(false);
         }
         catch (WiberApiException error) when (!error.IsTransient)
         {

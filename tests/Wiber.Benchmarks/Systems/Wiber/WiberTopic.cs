@@ -5,6 +5,7 @@ using Wiber.Client.Consuming;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
+using Wiber.Testing;
 
 namespace Wiber.Benchmarks.Systems.Wiber;
 
@@ -90,6 +91,12 @@ internal sealed class WiberTopic(
     private async Task HandleAsync(GroupConsumerOptions options, Func<ReadOnlyMemory<byte>, Task> handle, CancellationToken stop)
     {
         using WiberClient own = cluster.CreateClient(leader);
+
+        if (options.Queue)
+        {
+            await own.EnsureQueueAsync(name);
+        }
+
         await using GroupConsumer worker = await GroupConsumer.JoinAsync(own, name, options, stop);
         try
         {

@@ -21,9 +21,8 @@ $recorder = {
 }.ToString()
 . ([scriptblock]::Create($recorder))
 
-function Register-Worker([string] $Name, [string] $Mode) {
-    $options = @{ $Mode = "shop-$Name" }
-    $null = Register-WiberHandler "shop.$Name" @options -ScriptBlock {
+function Register-Worker([string] $Name, [hashtable] $Options) {
+    $null = Register-WiberHandler @Options -ScriptBlock {
         if (-not ${function:Write-Observation}) { . ([scriptblock]::Create($using:recorder)) }
         if ($_.Payload -notlike "$using:LostJob *") {
             Write-Observation $using:Folder Done "shop-$using:Name" $_ $_.Key $_.Payload
@@ -35,11 +34,11 @@ function Register-Worker([string] $Name, [string] $Mode) {
 $number = 0
 Get-ChildItem "$Folder/records/scripts-producer.*" | ForEach-Object { $number += [IO.File]::ReadAllLines($_.FullName).Count }
 
-Register-Worker orders Group
+Register-Worker orders @{ Topic = 'shop.orders'; Group = 'shop-orders' }
 $hasQueue = $false
 while ($true) {
-    if (-not $hasQueue -and [IO.File]::Exists("$Folder/upgraded")) {
-        Register-Worker jobs Queue
+    if (-not $hasQueue -and [IO.File]::Exists("$Folder/upgraded") -and (Get-WiberQueue shop-jobs -ErrorAction Ignore)) {
+        Register-Worker jobs @{ Topic = 'shop-jobs' }
         $hasQueue = $true
     }
 

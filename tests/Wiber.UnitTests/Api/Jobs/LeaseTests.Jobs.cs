@@ -1,6 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Api.Jobs;
 
@@ -61,7 +62,7 @@ public sealed partial class LeaseTests
         Assert.Equal([0, 3, 2], (await _client.RetryJobsAsync("ends", all)).Select(job => job.Offset));
         Assert.Equal(
             new QueueJobs { Waiting = 1, Running = 0, Retrying = 0, Dead = 0, Done = 1, Cancelled = 1 },
-            (await _client.GetGroupAsync("ends")).Jobs);
+            (await _client.GetGroupAsync("ends")).Jobs! with { Policy = null });
         Assert.Equal(3, Assert.Single(await ListAsync("ends", id: "i1")).Offset);
         Assert.Empty((await _client.FetchAsync("ends.dead", FetchStart.Earliest)).Messages);
     }
@@ -73,6 +74,12 @@ public sealed partial class LeaseTests
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
         await _client.PublishAsync(topic, OutgoingMessage.Text("x") with { Id = "order-7" });
+
+        if (isQueue)
+        {
+            await _client.EnsureQueueAsync(topic);
+        }
+
         await using GroupConsumer consumer = await GroupConsumer.JoinAsync(_client, topic, new()
         {
             Topics = [topic],
@@ -114,6 +121,7 @@ public sealed partial class LeaseTests
     {
         await _client.CreateTopicAsync(new NewTopic { Topic = "cities", CleanupPolicy = CleanupPolicies.Compact });
         await _client.PublishAsync("cities", OutgoingMessage.Text("Lisbon") with { Key = "ana" });
+        await node.StoreOldQueueAsync("cities", "cities");
         Worker worker = await JoinAsync("cities", "w", attempts: 1);
         await worker.LeaseOneAsync();
         await worker.SendAsync(worker.Request with { Failed = [Failure("cities", 0)] });
@@ -152,6 +160,7 @@ public sealed partial class LeaseTests
     {
         await _client.PublishAsync("freed", [.. Enumerable.Repeat(OutgoingMessage.Text("x") with { Key = "k" }, 3)]);
         await _client.DeleteMessageAsync("freed", 0, 1);
+        await node.StoreOldQueueAsync("freed", "freed");
         Worker worker = await JoinAsync("freed", "w");
         await worker.LeaseOneAsync();
         await worker.SendAsync(worker.Request with { PauseMs = HourMs, Failed = [Failure("freed", 0)] });

@@ -83,6 +83,7 @@ public sealed partial class LeaseTests(SingleNode node) : IClassFixture<SingleNo
             await _client.PublishAsync("fair.b", [.. Enumerable.Repeat(OutgoingMessage.Text("x"), LeaseSize)]);
         }
 
+        await node.StoreOldQueueAsync("fair", "fair.a", "fair.b");
         GroupAssignment joined = await _client.JoinGroupAsync(
             "fair", "w", new GroupJoin { Topics = ["fair.a", "fair.b"], Queue = true, SessionTimeoutMs = 300_000 });
         var request = new LeaseRequest { JoinedAt = joined.JoinedAt, After = 0, Max = LeaseSize };
@@ -167,6 +168,7 @@ public sealed partial class LeaseTests(SingleNode node) : IClassFixture<SingleNo
     public async Task Deleted_messages_are_skipped_and_results_do_not_apply_to_a_recreated_topic()
     {
         await _client.PublishAsync("removed", ["a", "b", "c"]);
+        await node.StoreOldQueueAsync("removed", "removed");
         Worker worker = await JoinAsync("removed", "w");
         LeaseResponse old = await worker.SendAsync(worker.Request with { Max = 1 });
         await _client.DeleteMessageAsync("removed", 0, 1);
@@ -203,6 +205,7 @@ public sealed partial class LeaseTests(SingleNode node) : IClassFixture<SingleNo
 
     private async Task<Worker> JoinAsync(string topic, string member, int? attempts = null, string? group = null)
     {
+        await _client.EnsureQueueAsync(group ?? topic, topic);
         GroupAssignment joined = await _client.JoinGroupAsync(
             group ?? topic, member, new GroupJoin { Topics = [topic], Queue = true, SessionTimeoutMs = 300_000 });
         return new Worker(node.Http, $"/v1/groups/{joined.Group}/members/{member}/leases")

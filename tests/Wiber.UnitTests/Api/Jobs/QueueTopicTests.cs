@@ -12,7 +12,7 @@ using Wiber.UnitTests.Api.Security;
 
 namespace Wiber.UnitTests.Api.Jobs;
 
-/// <summary>No command for topics or groups damages a declared queue silently.</summary>
+/// <summary>No command for topics or groups damages a queue silently.</summary>
 public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNode>, IAsyncLifetime, IDisposable
 {
     private readonly CancellationTokenSource _deadline = new(TimeSpan.FromMinutes(2));
@@ -46,7 +46,7 @@ public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNod
 
         Task beat = _admin.HeartbeatAsync(
             "ended", "old", new() { JoinedAt = joined.JoinedAt, Generation = joined.Generation }, TimeSpan.Zero);
-        Assert.Equal("queue_deleted", (await Assert.ThrowsAsync<WiberApiException>(() => beat)).Code);
+        Assert.Equal(WiberErrorCodes.UnknownMember, (await Assert.ThrowsAsync<WiberApiException>(() => beat)).Code);
         Assert.Equal("queue_deleted", (await Assert.ThrowsAsync<WiberApiException>(() => working)).Code);
         Assert.False(node.Broker.Groups.HasGroup("ended"));
     }
@@ -181,35 +181,6 @@ public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNod
         await _admin.SetQuotasAsync("tight", [("topics", 3)], [], [], default);
         await team.CreateQueueAsync("tight");
         Assert.Equal(3, node.Broker.Owners.List("tight", OwnedResource.Topics).Length);
-    }
-
-    /// <summary>A worker of any release stops at this error, and would join again after <c>unknown_member</c>.</summary>
-    [Fact]
-    public async Task The_heartbeat_of_a_former_worker_reports_the_deletion_until_the_queue_is_declared_again()
-    {
-        await _admin.CreateQueueAsync("former");
-        GroupAssignment joined = await _admin.JoinGroupAsync("former", "m", new GroupJoin { Topics = ["former"], Queue = true });
-        await _admin.LeaveGroupAsync("former", "m", joined.JoinedAt);
-        async Task<string> BeatAsync() => (await Assert.ThrowsAsync<WiberApiException>(
-            () => _admin.HeartbeatAsync(
-                "former", "m", new() { JoinedAt = joined.JoinedAt, Generation = joined.Generation }, TimeSpan.Zero))).Code;
-
-        await _admin.DeleteGroupAsync("former");
-        Assert.Equal("queue_deleted", await BeatAsync());
-
-        await _admin.CreateQueueAsync("former");
-        Assert.Equal(WiberErrorCodes.UnknownMember, await BeatAsync());
-    }
-
-    [Fact]
-    public async Task A_worker_does_not_rejoin_a_queue_that_has_lost_its_policy()
-    {
-        // A node that has restarted since the deletion responds with unknown_member, after which a worker joins again.
-        var requests = new MemberRequests(_admin, "lost", new GroupConsumerOptions { Topics = ["lost"], Queue = true });
-
-        await RejectAsync("was deleted", requests.RejoinDeclaredAsync(_deadline.Token));
-
-        Assert.False(node.Broker.Groups.HasGroup("lost"));
     }
 
     private static async Task RejectAsync(string error, Task request) =>

@@ -217,7 +217,7 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
     public async Task A_queue_that_only_reads_the_topic_of_a_declared_one_does_not_join_its_runs()
     {
         string split = await _admin.CreateQueueAsync();
-        await _admin.Client.JoinGroupAsync($"a{split}", "w", new GroupJoin { Topics = [split], Queue = true });
+        await node.StoreOldQueueAsync($"a{split}", split);
 
         await _admin.StartScheduleAsync(split);
         await _admin.RunNextAsync(split);

@@ -181,6 +181,8 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
         await Wiber.Testing.TestCluster.WaitUntilAsync(
             () => Task.FromResult(node.Broker.ClusterVersion >= Node.Broker.ClusterVersion.Archive), "cluster version 3");
         await CheckAsync("POST /v1/topics/{topic}/messages", "/v1/topics/chores/messages", 200, """{"payload":"sweep"}""");
+        await CheckAsync("PUT /v1/groups/{group}/members/{member}", "/v1/groups/work/members/w", 404, """{"topics":["chores"],"queue":true}""");
+        await CheckAsync("PUT /v1/queues/{group}", "/v1/queues/work?from=earliest", 201, """{"topic":"chores"}""");
         JsonElement joined = await CheckAsync(
             "PUT /v1/groups/{group}/members/{member}", "/v1/groups/work/members/w", 200,
             """{"topics":["chores"],"queue":true}""");

@@ -36,6 +36,7 @@ public sealed class RecordQuotaTests(TeamsNode node) : IClassFixture<TeamsNode>
     public async Task Over_the_quota_a_record_is_empty_and_from_twice_the_quota_there_is_none(long quota, bool hasRecord)
     {
         using Team shop = await node.AddTeamAsync();
+        await shop.Admin.CreateQueueAsync(shop.Name);
         await shop.Client.PublishAsync(shop.Name, new string('x', 20_000));
         await shop.Admin.SetQuotasAsync(shop.Name, [("stored_bytes", quota)], [], [], default);
 

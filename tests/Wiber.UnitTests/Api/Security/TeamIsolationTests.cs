@@ -83,6 +83,7 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
     [InlineData("PUT /v1/schedules/a", """{"cron":"@daily","topic":"TOPIC","message":{"payload":""}}""")]
     [InlineData("PUT /v1/groups/shop-a/members/m", """{"topics":["shop.orders","TOPIC"]}""")]
     [InlineData("PUT /v1/groups/shop-b/members/m", """{"topics":["TOPIC"],"queue":true}""")]
+    [InlineData("PUT /v1/queues/shop-c", """{"topic":"TOPIC"}""")]
     [InlineData("POST /v1/groups/shop-a/commits", """{"offsets":[{"topic":"TOPIC","partition":0,"offset":0}]}""")]
     [InlineData("POST /v1/topics/shop.orders.dead/messages", """{"payload":"forged","headers":{"wiber-dead-topic":"TOPIC"}}""")]
     [InlineData($"POST /v1/groups/{SharedQueue}/jobs/cancel", """{"jobs":[{"topic":"TOPIC","partition":0,"offset":0}]}""")]
@@ -217,6 +218,8 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         using WiberClient client = node.ClientOf(
             await node.AddTokenAsync("mail", ApiRole.Write, TokenRights.Of(ApiRole.Write, ["mail"], ["mailers"])));
         await client.PublishAsync("mail", OutgoingMessage.Text("delayed") with { Delay = TimeSpan.FromMilliseconds(1) });
+        using WiberClient admin = node.ClientOf(node.TokenOf(ApiRole.Admin));
+        await admin.EnsureQueueAsync("mailers", "mail");
         long joinedAt = (await client.JoinGroupAsync(
             "mailers", "m", new GroupJoin { Topics = ["mail"], Queue = true, SessionTimeoutMs = 300_000 })).JoinedAt;
         var poll = new LeaseRequest { JoinedAt = joinedAt, After = 0, Max = 1, Attempts = 1 };
@@ -239,9 +242,9 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Configuration["ConnectionStrings:wiber"] = node.Http.BaseAddress!.ToString();
         builder.AddWiber(configure: options => options with { Token = node.TeamToken }).UseJson(JsonSerializerOptions.Web);
-        builder.Services.AddWiberConsumer<string>(
-            "shop.jobs", "shop-hosted", (_, _, _) => throw new InvalidOperationException("no"),
-            new() { Attempts = 1, Queue = true });
+        builder.Services.AddWiberWorker<string>("shop-hosted", (_, _, _) => throw new InvalidOperationException("no"), new() { Attempts = 1 });
+        using WiberClient admin = node.ClientOf(node.TokenOf(ApiRole.Admin));
+        await admin.EnsureQueueAsync("shop-hosted", "shop.jobs");
         using IHost host = builder.Build();
         await host.StartAsync();
 

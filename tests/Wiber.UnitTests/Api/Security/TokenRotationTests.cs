@@ -9,6 +9,7 @@ using Wiber.Node.Api.Tokens;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Testing;
+using Wiber.UnitTests.Api.Jobs;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.Kafka.Transactions;
 
@@ -34,6 +35,8 @@ public sealed class TokenRotationTests(GuardedNode node) : IClassFixture<Guarded
         await service.CreateScheduleAsync("team-tick", "* * * * * *", "team.ticks", "tick");
         await service.PublishAsync("team.kafka", "first");
         await service.PublishAsync("team.jobs", "first");
+        await TestCluster.WaitUntilAsync(() => Task.FromResult(node.Broker.FindTopic("team.ticks") is not null), "the topic of the ticks");
+        await node.StoreOldQueueAsync("team-work", "team.jobs", "team.ticks");
         await using GroupConsumer worker =
             await GroupConsumer.JoinAsync(workerClient, "team-work", new() { Topics = ["team.jobs", "team.ticks"], Queue = true });
         using KafkaWire oldWire = await KafkaWire.ConnectAsync(node, old);

@@ -5,6 +5,7 @@ using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker;
 using Wiber.Testing;
+using Wiber.UnitTests.Api.Jobs;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.Kafka.Transactions;
 
@@ -60,6 +61,7 @@ public sealed class TwoTeamsNode : GuardedNode, IAsyncLifetime
             secret with { Headers = new Dictionary<string, string> { [ReplyHeaders.CorrelationId] = "1" } });
         DelayedOffset = (await admin.PublishAsync(Topic, secret with { Id = null, Delay = TimeSpan.FromDays(1) })).Offset!.Value;
         await admin.CreateScheduleAsync(BankSchedule, RareCron, Topic, secret with { Id = null });
+        await this.StoreOldQueueAsync(SharedQueue, Topic);
         foreach (string group in (string[])[BankGroup, SharedGroup, SharedQueue])
         {
             var join = new GroupJoin { Topics = [Topic], SessionTimeoutMs = 300_000, Queue = group == SharedQueue };

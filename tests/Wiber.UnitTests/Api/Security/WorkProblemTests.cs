@@ -5,6 +5,7 @@ using Wiber.Client.Diagnostics;
 using Wiber.Client.Diagnostics.Alerts;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Cluster;
+using Wiber.Testing;
 using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Api.Security;
@@ -19,6 +20,7 @@ public sealed class WorkProblemTests(GuardedNode node) : IClassFixture<GuardedNo
         string token = node.TokenOf(ApiRole.Admin);
         using WiberClient admin = Connect(token);
         await admin.PublishAsync("exports", [.. Enumerable.Repeat(OutgoingMessage.Text("x"), 3)]);
+        await admin.EnsureQueueAsync(Queue, "exports");
         GroupAssignment joined =
             await admin.JoinGroupAsync(Queue, "w", new GroupJoin { Topics = ["exports"], Queue = true, SessionTimeoutMs = 300_000 });
         var request = new LeaseRequest { JoinedAt = joined.JoinedAt, After = 0, Attempts = 1 };

@@ -1,5 +1,6 @@
 using Wiber.Client;
 using Wiber.Client.Consuming;
+using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Failover;
 
@@ -16,6 +17,12 @@ public sealed class CancelledJoinTests(SingleNode node) : IClassFixture<SingleNo
         string name = $"cancelled-{isQueue}";
         using var direct = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
         await direct.PublishAsync(name, "x");
+
+        if (isQueue)
+        {
+            await direct.EnsureQueueAsync(name);
+        }
+
         await using GroupConsumer other = await GroupConsumer.JoinAsync(
             direct, name, new() { Topics = [name], Queue = isQueue, Member = "other", SessionTimeout = LongTimeouts.Session });
 

@@ -4,6 +4,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Security;
 using Wiber.Testing;
+using Wiber.UnitTests.Api.Jobs;
 using Wiber.UnitTests.Api.Security;
 
 namespace Wiber.UnitTests.Client.Consuming;
@@ -33,16 +34,7 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
         Assert.Equal(queue.Policy, again.Policy);
         Assert.Equal(1, (await _admin.GetGroupAsync("fresh")).Jobs!.Waiting);
         await RejectAsync("unfinished jobs", _admin.AlterTopicAsync("fresh", new TopicSettings { DeleteFinished = false }));
-        await RejectAsync("declared", _admin.JoinGroupAsync("fresh", "m", new GroupJoin { Topics = ["fresh"] }));
-    }
-
-    [Fact]
-    public async Task A_first_policy_does_not_skip_the_messages_of_a_queue_without_workers()
-    {
-        await _admin.PublishAsync("unstarted", "job");
-        await _admin.LimitQueueAsync("unstarted", 2);
-
-        await RejectAsync("already has messages", _admin.AlterQueueAsync("unstarted", new() { Attempts = 1 }));
+        await RejectAsync("is a queue", _admin.JoinGroupAsync("fresh", "m", new GroupJoin { Topics = ["fresh"] }));
     }
 
     [Fact]
@@ -126,10 +118,10 @@ public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTea
     public async Task A_running_worker_follows_a_new_policy_except_for_its_own_options()
     {
         await _admin.PublishAsync("videos", "first");
+        await node.StoreOldQueueAsync("render", "videos");
         await using GroupConsumer worker = await GroupConsumer.JoinAsync(
             _admin, "render", new() { Topics = ["videos"], Queue = true, Retry = new() { FirstPause = TimeSpan.Zero } });
         _ = worker.HandleAsync((job, stop) => Task.Delay(job.Job!.KeepsOutput ? Timeout.Infinite : 0, stop), _deadline.Token);
-        Assert.Contains("will run all existing messages (1)", worker.Warning, StringComparison.Ordinal);
 
         await _admin.AlterQueueAsync("render", new() { Attempts = 2, TimeLimitMs = 50, PauseMs = 3_600_000 });
 

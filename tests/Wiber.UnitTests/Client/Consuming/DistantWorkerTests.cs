@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
+using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Failover;
 
@@ -30,6 +31,7 @@ public sealed class DistantWorkerTests(SingleNode node) : IClassFixture<SingleNo
                 : FakeApiNode.ForwardAsync(context, body, node.Http));
         });
         using var client = new WiberClient([proxy.Uri], LongTimeouts.Client);
+        await client.EnsureQueueAsync(name);
         await using GroupConsumer worker = await GroupConsumer.JoinAsync(
             client, name, new() { Topics = [name], Queue = true, SessionTimeout = LongTimeouts.Session });
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));

@@ -4,7 +4,9 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Security;
+using Wiber.Testing;
 using Wiber.Tui.Handlers;
+using Wiber.UnitTests.Api.Jobs;
 using Wiber.UnitTests.Api.Security;
 
 namespace Wiber.UnitTests.Client.Consuming;
@@ -54,10 +56,10 @@ public sealed class JobOutputTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNo
     }
 
     [Fact]
-    public async Task A_worker_that_stores_nothing_creates_no_topic()
+    public async Task A_worker_that_stores_nothing_leaves_no_record()
     {
         Assert.Null(await _admin.GetJobOutputAsync(await RunAsync("plain", (_, _) => Task.CompletedTask)));
-        Assert.Null(node.Broker.FindConfig("plain.job-output"));
+        Assert.Empty((await _admin.FetchAsync("plain.job-output", FetchStart.Earliest)).Messages);
     }
 
     [Theory]
@@ -84,6 +86,7 @@ public sealed class JobOutputTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNo
     {
         await _admin.CreateTopicAsync(new NewTopic { Topic = "late.job-output", CleanupPolicy = CleanupPolicies.Delete });
         await _admin.PublishAsync("late", "job");
+        await node.StoreOldQueueAsync("late", "late");
         var join = new GroupJoin { Topics = ["late"], Queue = true, SessionTimeoutMs = 300_000 };
         var poll = new LeaseRequest { JoinedAt = (await _admin.JoinGroupAsync("late", "m", join)).JoinedAt, After = 0 };
         LeaseResponse lease = await _admin.LeaseAsync("late", "m", poll with { Max = 1 }, TimeSpan.FromSeconds(30));
@@ -105,6 +108,7 @@ public sealed class JobOutputTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNo
     {
         using WiberClient client = node.ClientOf(await node.AddTokenAsync(name, ApiRole.Write, TokenRights.Of(ApiRole.Write, [name], [name])));
         PublishAnswer sent = await client.PublishAsync(name, "job");
+        await _admin.EnsureQueueAsync(name);
         await using GroupConsumer worker = await GroupConsumer.JoinAsync(client, name, new()
         {
             Topics = [name],

@@ -7,6 +7,7 @@ using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Node.Raft;
 using Wiber.Testing;
+using Wiber.UnitTests.Api.Jobs;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Failover;
 
@@ -102,6 +103,7 @@ public sealed class JobRecordTests(SingleNode node) : IClassFixture<SingleNode>,
             return FakeApiNode.ForwardAsync(context, body, node.Http);
         });
         using var client = new WiberClient([proxy.Uri], LongTimeouts.Client);
+        await _client.EnsureQueueAsync("paired");
         await _client.PublishAsync("paired", [.. Enumerable.Repeat(OutgoingMessage.Text(""), 50)]);
         await using GroupConsumer worker = await GroupConsumer.JoinAsync(client, "paired", Options("paired"));
         _ = worker.HandleAsync((_, _) => Task.CompletedTask, _deadline.Token);
@@ -116,6 +118,7 @@ public sealed class JobRecordTests(SingleNode node) : IClassFixture<SingleNode>,
     {
         await _client.CreateTopicAsync(new NewTopic { Topic = "picky.job-output", MessageBytesMax = 10 });
         await _client.PublishAsync("picky", [OutgoingMessage.Text("a long report"), OutgoingMessage.Text("short")]);
+        await node.StoreOldQueueAsync("picky", "picky");
         await using GroupConsumer worker = await WorkAsync(Options("picky") with { Parallel = 2 }, job => job.WriteOutput(job.GetText()));
         await TestCluster.WaitUntilAsync(async () => (await ReadAsync("picky", 1)).State == "done", "the short job");
         Assert.Equal("running", (await ReadAsync("picky")).State);
@@ -128,6 +131,7 @@ public sealed class JobRecordTests(SingleNode node) : IClassFixture<SingleNode>,
     [Fact]
     public async Task A_running_job_shows_its_last_line_and_a_cancelled_one_keeps_its_output()
     {
+        await _client.EnsureQueueAsync("slow");
         await _client.PublishAsync("slow", "job");
         await using GroupConsumer worker = await GroupConsumer.JoinAsync(_client, "slow", Options("slow"));
         _ = worker.HandleAsync(
@@ -164,6 +168,7 @@ public sealed class JobRecordTests(SingleNode node) : IClassFixture<SingleNode>,
     [Fact]
     public async Task The_error_of_a_job_whose_worker_was_lost_ends_with_its_last_line()
     {
+        await _client.EnsureQueueAsync("lost");
         await _client.PublishAsync("lost", "job");
         using var connection = new WiberClient([node.Http.BaseAddress!]);
         GroupConsumer worker = await GroupConsumer.JoinAsync(connection, "lost", Options("lost") with { SessionTimeout = TimeSpan.FromSeconds(5) });
@@ -278,6 +283,7 @@ public sealed class JobRecordTests(SingleNode node) : IClassFixture<SingleNode>,
 
     private async Task<GroupConsumer> WorkAsync(GroupConsumerOptions options, Action<Message> handle)
     {
+        await _client.EnsureQueueAsync(options.Topics[0]);
         GroupConsumer worker = await GroupConsumer.JoinAsync(_client, options.Topics[0], options);
         _ = worker.HandleAsync(
             (job, _) =>

@@ -55,8 +55,7 @@ public sealed class JobStartTests(SingleNode node) : IClassFixture<SingleNode>, 
     {
         string topic = $"{_queue}-topic";
         await _client.PublishAsync(topic, "first");
-        await _client.JoinGroupAsync(_queue, "w", new GroupJoin { Topics = [topic], Queue = true, SessionTimeoutMs = 120_000 });
-        await _client.AlterQueueAsync(_queue, new QueuePolicy { Attempts = 2 });
+        await _client.CreateQueueAsync(_queue, new QueuePolicy { Topic = topic }, runExisting: true);
         int stored = 1 + await OpenConnectionAsync();
 
         IReadOnlyList<JobHandle> jobs = await _client.StartJobsAsync(_queue, [.. Enumerable.Repeat<OutgoingMessage>("x", count)]);

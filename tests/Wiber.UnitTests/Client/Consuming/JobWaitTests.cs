@@ -4,6 +4,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
+using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Failover;
 
@@ -221,6 +222,7 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
     private async Task<GroupConsumer> WorkAsync(Action<Message> handle)
     {
         var retry = new RetryOptions { FirstPause = 5 * Minute, LongestPause = 5 * Minute };
+        await _client.EnsureQueueAsync(_queue);
         GroupConsumer worker = await GroupConsumer.JoinAsync(
             _client, _queue, new() { Topics = [_queue], Queue = true, SessionTimeout = LongTimeouts.Session, Retry = retry });
         _ = worker.HandleAsync(

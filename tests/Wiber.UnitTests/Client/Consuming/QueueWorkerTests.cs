@@ -3,6 +3,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
+using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Client.Consuming;
@@ -43,7 +44,7 @@ public sealed class QueueWorkerTests(SingleNode node) : IClassFixture<SingleNode
         }
 
         await WaitAsync(() => Volatile.Read(ref started) == 3, "all slots to fill");
-        Assert.Equal(new QueueJobs { Waiting = 17, Running = 3, Retrying = 0, Dead = 0 }, await JobsAsync("shared"));
+        Assert.Equal(new QueueJobs { Waiting = 17, Running = 3, Retrying = 0, Dead = 0 }, await JobsAsync("shared") with { Policy = null });
 
         finish.SetResult();
         await WaitForJobsAsync("shared", jobs => jobs is { Waiting: 0, Running: 0 });
@@ -125,7 +126,8 @@ public sealed class QueueWorkerTests(SingleNode node) : IClassFixture<SingleNode
                 abort.Token));
         }
 
-        Assert.Equal(new QueueJobs { Waiting = 60, Running = 0, Retrying = 0, Dead = 0, Done = 40 }, await JobsAsync("closing"));
+        Assert.Equal(
+            new QueueJobs { Waiting = 60, Running = 0, Retrying = 0, Dead = 0, Done = 40 }, await JobsAsync("closing") with { Policy = null });
         await using GroupConsumer next = await JoinAsync("closing");
         Assert.DoesNotContain((await next.ReceiveAsync(_deadline.Token).FirstAsync()).GetText(), _finished);
         Assert.Equal(1, (await next.FailAsync("no", _deadline.Token)).Attempt);
@@ -322,9 +324,16 @@ public sealed class QueueWorkerTests(SingleNode node) : IClassFixture<SingleNode
         await _client.PublishAsync(topic, jobs);
     }
 
-    private Task<GroupConsumer> JoinAsync(string name, Func<GroupConsumerOptions, GroupConsumerOptions>? configure = null)
+    private async Task<GroupConsumer> JoinAsync(string name, Func<GroupConsumerOptions, GroupConsumerOptions>? configure = null)
     {
         var options = new GroupConsumerOptions { Topics = [name], SessionTimeout = LongTimeouts.Session, Queue = true, OnFailure = _failures.Enqueue };
-        return GroupConsumer.JoinAsync(_client, name, configure?.Invoke(options) ?? options, _deadline.Token);
+        options = configure?.Invoke(options) ?? options;
+
+        if (options.Queue)
+        {
+            await _client.EnsureQueueAsync(name, options.Topics[0]);
+        }
+
+        return await GroupConsumer.JoinAsync(_client, name, options, _deadline.Token);
     }
 }

@@ -176,9 +176,16 @@ public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<Single
             $"the status {status}");
     }
 
-    private static Task<GroupConsumer> JoinAsync(WiberClient client, string name, bool isQueue, ConcurrentQueue<string?> reports) =>
-        GroupConsumer.JoinAsync(
+    private static async Task<GroupConsumer> JoinAsync(WiberClient client, string name, bool isQueue, ConcurrentQueue<string?> reports)
+    {
+        if (isQueue)
+        {
+            await client.EnsureQueueAsync(name);
+        }
+
+        return await GroupConsumer.JoinAsync(
             client, name, new() { Topics = [name], Queue = isQueue, SessionTimeout = SessionTimeout, OnStall = reports.Enqueue });
+    }
 
     /// <summary>Stores one message, and starts the proxy.</summary>
     private async Task<FakeApiNode> StartProxyAsync(string topic)

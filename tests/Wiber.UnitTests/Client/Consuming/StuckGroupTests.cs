@@ -80,11 +80,12 @@ public sealed class StuckGroupTests(SingleNode node) : IClassFixture<SingleNode>
     public async Task A_dead_job_neither_degrades_the_health_check_nor_shows_its_error_there()
     {
         using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
+        await client.EnsureQueueAsync("died");
         await client.PublishAsync("died", OutgoingMessage.Text("\"bad\""));
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Configuration["ConnectionStrings:wiber"] = node.Http.BaseAddress!.ToString();
         builder.AddWiber(configure: _ => LongTimeouts.Client).UseJson(JsonSerializerOptions.Web);
-        builder.Services.AddWiberConsumer<string>("died", "died", (_, _, _) => throw new FormatException(), new() { Attempts = 1, Queue = true });
+        builder.Services.AddWiberWorker<string>("died", (_, _, _) => throw new FormatException(), new() { Attempts = 1 });
         using IHost host = builder.Build();
         await host.StartAsync();
 

@@ -7,6 +7,7 @@ using Microsoft.Extensions.Logging;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Hosting;
+using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;
 
@@ -89,17 +90,16 @@ public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleN
     [Fact]
     public async Task Two_consumers_share_a_partition_in_a_queue_and_one_is_reported_as_idle_in_a_group()
     {
+        await _client.EnsureQueueAsync("workers", "jobs");
         await SendAsync("jobs", "\"a\"", "\"b\"");
         using IHost host = await StartAsync(services =>
         {
             for (int instance = 0; instance < 2; instance++)
             {
                 services.AddWiberConsumer<string>("jobs", "crowded", (_, _, _) => Task.CompletedTask);
-                services.AddWiberConsumer<string>(
-                    "jobs",
+                services.AddWiberWorker<string>(
                     "workers",
-                    (value, _, _) => Task.WhenAll(RecordAsync(value), WaitAsync(() => _handled.Count == 2, "the other worker")),
-                    new() { Queue = true });
+                    (value, _, _) => Task.WhenAll(RecordAsync(value), WaitAsync(() => _handled.Count == 2, "the other worker")));
             }
         });
 
@@ -111,16 +111,16 @@ public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleN
         Assert.Contains("crowded", Assert.Single(_log.Entries, IsIdleWarning).Text, StringComparison.Ordinal);
 
         static bool IsIdleWarning((string Text, Exception?) entry) =>
-            entry.Text.Contains("WiberConsumerOptions.Queue", StringComparison.Ordinal);
+            entry.Text.Contains("AddWiberWorker", StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task The_shutdown_grace_outlasts_the_timeout_of_the_host()
     {
+        await _client.EnsureQueueAsync("graceful");
         await SendAsync("graceful", "1");
         var finish = new TaskCompletionSource();
-        using IHost host = await StartAsync(services => services.AddWiberConsumer<int>(
-            "graceful",
+        using IHost host = await StartAsync(services => services.AddWiberWorker<int>(
             "graceful",
             async (_, context, stop) =>
             {
@@ -128,7 +128,7 @@ public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleN
                 await Task.Delay(10, stop);
                 context.Message.Postpone(TimeSpan.FromHours(context.Message.Attempt));
             },
-            new() { Queue = true, ShutdownGrace = TimeSpan.FromHours(1) }));
+            new() { ShutdownGrace = TimeSpan.FromHours(1) }));
         await WaitAsync(() => !_handled.IsEmpty, "the job");
 
         Task stopping = host.StopAsync(new CancellationToken(canceled: true));

@@ -6,6 +6,7 @@ using Wiber.Client.Consuming;
 using Wiber.Client.Files;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
+using Wiber.Testing;
 using Wiber.UnitTests.Api.Security;
 using Wiber.UnitTests.Client.Consuming;
 using Wiber.UnitTests.Client.Failover;
@@ -63,6 +64,12 @@ public sealed class RenewedFileTests(GuardedNode node) : IClassFixture<GuardedNo
         using var client = new WiberClient(
             [proxy.Uri],
             LongTimeouts.Client with { Token = secret, TokenPath = Login, Report = line => reported.TrySetResult(line) });
+
+        if (topic == "queue")
+        {
+            await admin.EnsureQueueAsync(topic);
+        }
+
         await admin.PublishAsync(topic, "before");
         await using GroupConsumer? consumer = topic == "reader" ? null : await GroupConsumer.JoinAsync(
             client, topic, new() { Topics = [topic], Queue = topic == "queue", SessionTimeout = LongTimeouts.Session });

@@ -9,6 +9,7 @@ public static class FailingWorker
     public static async Task RunAsync(WiberClient client, string topic, string queue, byte[]? output = null)
     {
         ArgumentNullException.ThrowIfNull(client);
+        await client.EnsureQueueAsync(queue, topic);
         string member = $"run-{Guid.NewGuid():N}";
         GroupAssignment joined = await client.JoinGroupAsync(
             queue, member, new GroupJoin { Topics = [topic], Queue = true, Client = "night-1/42", SessionTimeoutMs = 300_000 });

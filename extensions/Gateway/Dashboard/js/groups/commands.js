@@ -7,10 +7,9 @@ import { powerShell, sh } from '../core/shell.js';
 /**
  * @param {string} name
  * @param {'group' | 'queue'} noun
- * @param {boolean} [isDeclared] `wiber queue show` needs a policy
  * @returns {Record<string, import('../core/commands.js').Commands>}
  */
-export function groupCommands(name, noun, isDeclared) {
+export function groupCommands(name, noun) {
   const [command, cmdlet] = noun === 'queue' ? ['queue', 'WiberQueue'] : ['groups', 'WiberConsumerGroup'];
   const commands = (method, route, line, verb) => ({
     curl: curl(method, path`/v1/groups/${name}` + route),
@@ -18,7 +17,7 @@ export function groupCommands(name, noun, isDeclared) {
     powerShell: `${verb}-${cmdlet} ${powerShell(name)}`,
   });
   return {
-    [`Describe the ${noun}`]: commands('GET', '', isDeclared ? 'queue show' : 'groups describe', 'Get'),
+    [`Describe the ${noun}`]: commands('GET', '', noun === 'queue' ? 'queue show' : 'groups describe', 'Get'),
     [`Pause the ${noun}`]: commands('POST', '/pause', `${command} pause`, 'Suspend'),
     [`Resume the ${noun}`]: commands('POST', '/resume', `${command} resume`, 'Resume'),
     [`Delete the ${noun}`]: commands('DELETE', '', `${command} delete`, 'Remove'),

@@ -19,7 +19,7 @@ import { askReset } from './reset.js';
  *   member?: string, revoking?: boolean }} Partition
  * @typedef {{ member: string, client?: string, topics: string[], partitionCount: number, running?: number, sessionTimeoutMs: number }} Member
  * @typedef {{ group: string, kind?: 'wiber' | 'kafka', lag: number, paused?: boolean, expired?: number, partitions: Partition[],
- *   members: Member[], jobs?: { policy?: object } }} Group
+ *   members: Member[], jobs?: object }} Group
  * @typedef {{ topic: string, partition: number, offset: number, timestamp: string, name: string }} Oldest
  * @typedef {{ head: any, group: Group, workerNames: Record<string, string>, lags: { at: number, value: number }[],
  *   oldest: Oldest | null }} Reading
@@ -36,7 +36,7 @@ const texts = {
  * @param {string[]} options.factNames
  * @param {(reading: Reading) => void} options.draw draws the rest of the page
  * @param {() => void} options.hide hides the rest of the page while there is nothing to show
- * @param {(name: string, topic: string | undefined) => void} [options.start] starts a job; a queue without a policy supplies its topic
+ * @param {(name: string) => void} [options.start] starts a job
  */
 export function groupPage({ noun, factNames, draw, hide, start }) {
   let name = '';
@@ -64,9 +64,8 @@ export function groupPage({ noun, factNames, draw, hide, start }) {
   const problems = problemList();
   const warning = h('p', { class: 'bad' });
   const partitions = h('tbody');
-  const commands = commandButton(() => groupCommands(name, noun, Boolean(group?.jobs?.policy)));
-  const starts = start ? [button(
-    'Start job', 'primary', () => group && start(name, group.jobs?.policy ? undefined : group.partitions[0]?.topic))] : [];
+  const commands = commandButton(() => groupCommands(name, noun));
+  const starts = start ? [button('Start job', 'primary', () => group && start(name))] : [];
   const tools = [...starts, pause, resume, commands, button('Delete', 'danger', askDelete)];
   const frame = panel({ title: noun, back: [`All ${section}`, addressOf(section)], tools, fold: 'Actions' },
     problems.element, warning, about.element);

@@ -7,11 +7,8 @@ import { h } from '../core/dom.js';
 import { field } from '../core/panel.js';
 import { jobAddress } from './states.js';
 
-/**
- * @param {string} queue
- * @param {string | undefined} topic the topic of a queue without a policy, which has no route of its own
- */
-export function askStart(queue, topic) {
+/** @param {string} queue */
+export function askStart(queue) {
   const payload = /** @type {HTMLTextAreaElement} */ (h('textarea', { rows: 5, spellcheck: 'false' }));
   const [id, key] = [0, 1].map(() => /** @type {HTMLInputElement} */ (h('input', { type: 'text', autocomplete: 'off' })));
 
@@ -25,7 +22,7 @@ export function askStart(queue, topic) {
     async work() {
       const name = id.value || defaultId;
       const fields = JSON.stringify({ id: name, key: key.value || undefined }).slice(1);
-      const result = await post(topic ? path`/v1/topics/${topic}/messages` : path`/v1/queues/${queue}/jobs`,
+      const result = await post(path`/v1/queues/${queue}/jobs`,
         `{"payload":${isDocument(payload.value) ? payload.value : JSON.stringify(payload.value)},${fields}`);
       if (result.duplicate && id.value) {
         throw new Error(`A job with the id ${name} exists already, so nothing was started.`);

@@ -65,7 +65,7 @@ export async function emptyTopic(button, topic, changed) {
 export async function deleteTopic(button, topic) {
   const isSure = await confirm({
     title: `Delete ${topic.topic}?`,
-    text: `This deletes the topic, its ${count(topic.messageCount)} messages and its consumer group offsets. A declared queue on it ends.`,
+    text: `This deletes the topic, its ${count(topic.messageCount)} messages and its consumer group offsets. A queue on it ends.`,
     action: 'Delete topic',
   });
   if (isSure) {

@@ -9,9 +9,9 @@ namespace Wiber.Client;
 
 public sealed partial class WiberClient
 {
-    /// <summary>Declares a queue on a topic of the same name. Declaring it again changes nothing, and fails if the policy differs.</summary>
+    /// <summary>Declares a queue. Declaring it again changes nothing, and fails if the policy or the topic differs.</summary>
     /// <param name="queue">The queue name.</param>
-    /// <param name="policy">The values that differ from the defaults, or null.</param>
+    /// <param name="policy">The values that differ from the defaults, or null. By default, the topic has the name of the queue.</param>
     /// <param name="runExisting">Whether the messages that the topic already has become jobs. Required if it has any.</param>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
@@ -28,7 +28,7 @@ public sealed partial class WiberClient
         return declared;
     }
 
-    /// <summary>Changes the specified values of a queue's policy, also for running workers. A queue without a policy gets one.</summary>
+    /// <summary>Changes the specified values of a queue's policy, also for running workers.</summary>
     /// <exception cref="WiberApiException">The request was rejected or was not confirmed in time.</exception>
     public Task<QueueDescription> AlterQueueAsync(string queue, QueuePolicy changes, CancellationToken cancellationToken = default)
     {
@@ -36,21 +36,21 @@ public sealed partial class WiberClient
         return CallQueueAsync(HttpMethod.Patch, queue, "", changes, cancellationToken);
     }
 
-    /// <summary>Gets the topic and policy of a declared queue.</summary>
-    /// <exception cref="WiberApiException">No such queue is declared, or the request was rejected or timed out.</exception>
+    /// <summary>Gets the topic and policy of a queue.</summary>
+    /// <exception cref="WiberApiException">The queue does not exist, or the request was rejected or timed out.</exception>
     public Task<QueueDescription> GetQueueAsync(string queue, CancellationToken cancellationToken = default) =>
         CallQueueAsync(HttpMethod.Get, queue, "", policy: null, cancellationToken);
 
     /// <summary>
-    /// Starts a job in a declared queue. With the ID and payload of a job that the queue still has, it returns that job. With
+    /// Starts a job in a queue. With the ID and payload of a job that the queue still has, it returns that job. With
     /// another payload, it fails with <see cref="WiberErrorCodes.IdConflict"/>. Concurrent starts share a connection and a commit.
     /// </summary>
-    /// <exception cref="WiberApiException">No such queue is declared, or the request was rejected or timed out.</exception>
+    /// <exception cref="WiberApiException">The queue does not exist, or the request was rejected or timed out.</exception>
     public async Task<JobHandle> StartJobAsync(string queue, OutgoingMessage job, CancellationToken cancellationToken = default) =>
         (await StartJobsAsync(queue, [job], cancellationToken).ConfigureAwait(false))[0];
 
     /// <summary>Starts several jobs like <see cref="StartJobAsync"/>, in fewer requests.</summary>
-    /// <exception cref="WiberApiException">No such queue is declared, or the request was rejected or timed out.</exception>
+    /// <exception cref="WiberApiException">The queue does not exist, or the request was rejected or timed out.</exception>
     public async Task<IReadOnlyList<JobHandle>> StartJobsAsync(
         string queue, IReadOnlyList<OutgoingMessage> jobs, CancellationToken cancellationToken = default)
     {
@@ -81,7 +81,7 @@ public sealed partial class WiberClient
 
     internal void Report(string line) => _options.Report?.Invoke(line);
 
-    /// <summary>Publishes jobs with quorum acks. The node rejects them unless the queue is declared.</summary>
+    /// <summary>Publishes jobs with quorum acks. The node rejects them unless the queue exists.</summary>
     internal Task<IReadOnlyList<PublishAnswer>> PublishJobsAsync(
         string queue, ParentJob? parent, IReadOnlyList<OutgoingMessage> jobs, CancellationToken cancellationToken) =>
         PublishJobsAsync(queue, parent, jobs, partition: null, cancellationToken);
@@ -116,10 +116,6 @@ public sealed partial class WiberClient
             return PublishCoreAsync(queue, messages, Acks.Quorum, partition, route, cancellationToken);
         }
     }
-
-    /// <summary>Gets a declared queue for a worker, which may start before the cluster does.</summary>
-    internal Task<QueueDescription> WaitForQueueAsync(string queue, CancellationToken cancellationToken) =>
-        WaitForClusterAsync(() => GetQueueAsync(queue, cancellationToken), cancellationToken);
 
     private static string QueuePath(string queue) => $"/v1/queues/{GroupSegment.Encode(queue)}";
 

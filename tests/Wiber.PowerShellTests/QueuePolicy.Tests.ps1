@@ -4,7 +4,7 @@ BeforeAll {
     Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
 }
 
-Describe 'A declared queue' {
+Describe 'A queue' {
     BeforeAll {
         $cluster = Start-ScenarioCluster -Nodes 1
         Push-Location $TestDrive
@@ -49,11 +49,11 @@ Describe 'A declared queue' {
         "$(Remove-WiberTopic $queue, "$queue.job-output" -Confirm:$false 3>&1)" | Should -BeLike "*queue `"$queue`" ends*workers stop"
     }
 
-    It 'can be an existing queue on another topic' {
-        $null = Register-WiberHandler videos { } -Queue render
-        (Set-WiberQueue render -MaxRunning 3 -PassThru -RequestTimeout 30).Policy | Should -BeNullOrEmpty
-        (Set-WiberQueue render -PassThru).Policy.Attempts | Should -Be 10
-        Unregister-WiberHandler videos
+    It 'can be on a topic of another name, which its workers do not name' {
+        { Receive-WiberMessage videos -Queue render -Wait -ManualCommit -ErrorAction Stop } | Should -Throw '*New-WiberQueue render -Topic videos*'
+        $null = New-WiberQueue render -Topic videos
+        { Register-WiberHandler videos { } -Queue render -ErrorAction Stop } | Should -Throw '*Register-WiberHandler render {*'
+        (Set-WiberQueue render -MaxRunning 3 -PassThru).MaxRunning | Should -Be 3
         (Register-WiberHandler render { $_.Topic }).Topic | Should -Be videos
         Start-WiberJob render | Receive-WiberJob -Wait -Timeout 60 | Should -Be videos
         Unregister-WiberHandler render -ErrorAction Stop
@@ -67,7 +67,7 @@ Describe 'A declared queue' {
 
     It 'is suggested for a typo in <_>, which creates nothing' -ForEach @(
         'Register-WiberHandler $typo { }', 'Start-WiberJob $typo x', 'Set-WiberQueue $typo -Attempts 2 -MaxRunning 1'
-        'Set-WiberQueue $typo -MaxRunning 1'
+        'Set-WiberQueue $typo -MaxRunning 1', 'Reset-WiberQueue $typo -Topic $queue -To Earliest -Confirm:$false'
         'New-WiberSchedule never "0 2 * * *" -Queue $typo'
     ) {
         $typo = "${queue}s"
@@ -157,7 +157,6 @@ Describe 'A declared queue' {
 
     It 'applies its policy unless the worker overrides it: <Line>' -ForEach @(
         @{ Line = '$queue $block'; Attempts = 2; IsKept = $true }
-        @{ Line = '$queue $block -Queue $queue'; Attempts = 2; IsKept = $true }
         @{ Line = '$queue $block -Attempts 3 -KeepOutput:$false'; Attempts = 3; IsKept = $false }
     ) {
         Set-WiberQueue $queue -Attempts 2 -Pause 0 -TimeLimit 100ms
@@ -223,13 +222,12 @@ Describe 'A declared queue' {
         { Register-WiberHandler $queue -FilePath missing.ps1 -Member second -ErrorAction Stop } | Should -Throw '*not an existing*'
     }
 
-    It 'warns of old messages, and rejects a second registration without -Member' {
-        Send-WiberMessage mails -Body old
-        $null = Register-WiberHandler mails { } -Queue mailer -WarningVariable created 3>$null
-        "$created" | Should -Match 'mailer'
-        { Register-WiberHandler mails { } -Queue mailer -ThrottleLimit 2 -ErrorAction Stop } | Should -Throw '*Unregister-WiberHandler -Id*-Member*'
+    It 'rejects a second registration without -Member' {
+        New-PlainQueue mailer mails
+        $null = Register-WiberHandler mailer { }
+        { Register-WiberHandler mailer { } -ThrottleLimit 2 -ErrorAction Stop } | Should -Throw '*Unregister-WiberHandler -Id*-Member*'
         (Get-WiberQueue mailer).MemberCount | Should -Be 1
-        (Register-WiberHandler mails { } -Queue mailer -Member second -From Latest -WarningAction Stop 6>$null).State | Should -Be Running
+        (Register-WiberHandler mailer { } -Member second -WarningAction Stop 6>$null).State | Should -Be Running
     }
 
     It 'is not selected if -Group has a default value' {
