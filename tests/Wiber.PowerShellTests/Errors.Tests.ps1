@@ -165,7 +165,7 @@ Describe 'Binding' {
             $seen = [Collections.Generic.HashSet[int]]::new()
             $accepted = foreach ($cmdlet in $cmdlets) {
                 foreach ($parameter in (Get-OwnParameter $cmdlet).Where({ -not $_.SwitchParameter -and "$cmdlet -$($_.Name)" -notmatch $noSelectors })) {
-                    if (-not $seen.Add($cmdlet.ImplementingType.GetMember($parameter.Name)[0].MetadataToken)) {
+                    if (-not $parameter.IsDynamic -and -not $seen.Add($cmdlet.ImplementingType.GetMember($parameter.Name)[0].MetadataToken)) {
                         continue
                     }
 
