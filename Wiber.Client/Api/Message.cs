@@ -64,8 +64,8 @@ public sealed record Message
     }
 
     /// <summary>
-    /// Gets a value indicating whether the sender assigned an <see cref="Id"/> that has the form of a
-    /// <c>DefaultMessageId</c>, such as <c>4711.1</c>. It is false for IDs of any other form.
+    /// Gets a value indicating whether the sender assigned an <see cref="Id"/> that has the form of one
+    /// that a node derives, such as <c>4711.1</c>. It is false for IDs of any other form.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IdIsExplicit

@@ -76,7 +76,7 @@ public sealed record OutgoingMessage
     public ClockOffset? Clock { get; init; }
 
     /// <summary>
-    /// Gets the delay before delivery, at most <c>PlannedDelivery.DelayMax</c>. Null or 0 delivers immediately. A
+    /// Gets the delay before delivery, at most 366 days. Null or 0 delivers immediately. A
     /// delayed message is acknowledged when it is stored, not when it is delivered.
     /// </summary>
     public TimeSpan? Delay { get; init; }
@@ -111,7 +111,7 @@ public sealed record OutgoingMessage
 
     /// <summary>
     /// Creates a copy of a stored message with all the values that its sender set, including the ID. An ID that the node derived
-    /// is made unique; see <c>DefaultMessageId.ForCopy</c>.
+    /// is made unique with a hash of its topic and time.
     /// </summary>
     /// <exception cref="FormatException">The payload is marked as base64 but is not valid base64.</exception>
     public static OutgoingMessage Copy(Message message)

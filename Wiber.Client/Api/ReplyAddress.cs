@@ -5,7 +5,7 @@ namespace Wiber.Client.Api;
 
 /// <summary>
 /// Represents the destination and deadline for the reply to a request. They are stored in the request's headers
-/// (<c>ReplyHeaders</c>), so any client can send requests and replies.
+/// (such as <c>reply-to</c> and <c>correlation-id</c>), so any client can send requests and replies.
 /// </summary>
 public sealed record ReplyAddress
 {

@@ -14,7 +14,7 @@ public sealed record NewToken
     /// <summary>Gets the role: <c>monitor</c>, <c>read</c>, <c>write</c> or <c>admin</c>.</summary>
     public required string Role { get; init; }
 
-    /// <summary>Gets the patterns of the topics that the token is limited to; see <c>TokenRights.Of</c>.</summary>
+    /// <summary>Gets the patterns of the topics that the token is limited to.</summary>
     public IReadOnlyList<string>? Topics { get; init; }
 
     /// <summary>Gets the patterns of the groups that the token is limited to.</summary>
@@ -27,8 +27,8 @@ public sealed record NewToken
     public DateTimeOffset? ExpiresAt { get; init; }
 
     /// <summary>
-    /// Gets the token itself, from <c>ApiToken.Create</c>, or null to have one generated. A request that has it can be
-    /// retried safely.
+    /// Gets the token itself, which is <c>wiber_</c> and 32 random bytes in unpadded base64url, or null to have one generated.
+    /// A request that has it can be retried safely.
     /// </summary>
     public string? Token { get; init; }
 

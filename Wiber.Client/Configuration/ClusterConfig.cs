@@ -53,7 +53,7 @@ public sealed class ClusterConfig
     public string FilePath { get; internal init; }
 
     /// <summary>
-    /// Gets the addresses from which <c>ClusterAddresses</c> discovered the cluster, or null if it is defined by a file.
+    /// Gets the addresses from which the cluster was discovered, or null if it is defined by a file.
     /// </summary>
     public IReadOnlyList<Uri>? Addresses { get; internal init; }
 

@@ -34,10 +34,7 @@ internal sealed record BatchPlace
     /// <summary>Gets the time at which the leader accepted the batch, in microseconds since the Unix epoch.</summary>
     public required long TimestampUs { get; init; }
 
-    /// <summary>Gets the error bound of the leader's clock in microseconds, or null if it was unknown.</summary>
-    public long? TimestampBoundUs => Messages.ClockBound.ToMicroseconds(ClockBound);
-
-    /// <summary>Gets the error bound in its encoded form.</summary>
+    /// <summary>Gets the error bound of the leader's clock, in its encoded form.</summary>
     public ushort ClockBound { get; init; }
 
     /// <summary>

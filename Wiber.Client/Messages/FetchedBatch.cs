@@ -31,7 +31,7 @@ public sealed class FetchedBatch
     internal long FromOffset { get; }
 
     /// <summary>Parses a response body and verifies its checksums.</summary>
-    /// <param name="answer">The body, of type <c>BatchFrame.MediaType</c>.</param>
+    /// <param name="answer">The body, of type <c>application/vnd.wiber.batches</c>.</param>
     /// <param name="fromOffset">The requested offset. Earlier messages in the same batch are skipped.</param>
     /// <exception cref="DamagedBatchException">The body is corrupt.</exception>
     public static IReadOnlyList<FetchedBatch> ReadAll(ReadOnlyMemory<byte> answer, long fromOffset = 0)

@@ -82,9 +82,7 @@ internal static class MessageBatchLimits
     public const int BatchBytesMax = 8 * 1024 * 1024;
 }
 
-/// <summary>
-/// Specifies why a message or an encoded batch is invalid. <c>MessageBatchProblem</c> provides the error message.
-/// </summary>
+/// <summary>Specifies why a message or an encoded batch is invalid.</summary>
 public enum MessageBatchError
 {
     None = 0,

@@ -135,10 +135,7 @@ public readonly ref struct MessageView
 
     public bool Has(MessageFields field) => (Fields & field) != 0;
 
-    /// <summary>
-    /// Tries to parse a message without its length prefix, and checks all lengths. Use <c>MessageBatchValidator</c> to
-    /// validate its text.
-    /// </summary>
+    /// <summary>Tries to parse a message without its length prefix. Checks all lengths, but does not validate the text.</summary>
     public static bool TryParse(ReadOnlySpan<byte> encoded, out MessageView message, out MessageBatchError error)
     {
         message = default;
@@ -203,10 +200,7 @@ public readonly ref struct MessageView
         IsPayloadNull && bytes > 0 ? MessageBatchError.TrailingBytes : MessageRules.CheckPayload(bytes);
 }
 
-/// <summary>
-/// Represents a message to add to a batch. Only the payload is required, and it can be empty. See
-/// <c>MessageBatchLimits</c>.
-/// </summary>
+/// <summary>Represents a message to add to a batch. Only the payload is required, and it can be empty.</summary>
 public readonly ref struct MessageContent
 {
     public MessageField Id { get; init; }

@@ -5,7 +5,7 @@ using Wiber.Client.Files;
 namespace Wiber.Client.Configuration;
 
 /// <summary>Serializes a cluster configuration as cluster.toml.</summary>
-public static class ClusterConfigWriter
+internal static class ClusterConfigWriter
 {
     /// <summary>
     /// Returns the configuration as TOML. The data directory is written as a relative path if it is under the file's directory.

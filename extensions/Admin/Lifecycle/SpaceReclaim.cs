@@ -75,7 +75,7 @@ internal sealed class SpaceReclaim(WiberClient client, Action<ProgressReport> re
     }
 }
 
-/// <summary>Represents the result of a <c>SpaceReclaim</c> on one node.</summary>
+/// <summary>Represents the result of reclaiming disk space on one node.</summary>
 /// <param name="Node">The node ID.</param>
 /// <param name="Outcome"><c>reclaimed</c>, <c>down</c> if the node was not running, or <c>unfinished</c>.</param>
 /// <param name="FreedBytes">How much the node's log and archive shrank, or null if that is unknown.</param>
