@@ -278,9 +278,7 @@ public sealed class GroupConsumer : IWiberConsumer
     /// The token to cancel the operation. If canceled, the message is redelivered immediately.
     /// </param>
     /// <exception cref="InvalidOperationException">No message is being processed.</exception>
-    /// <exception cref="WiberApiException">
-    /// The cluster rejected the attempt count, for example because its nodes run an older release.
-    /// </exception>
+    /// <exception cref="WiberApiException">The cluster rejected the attempt count.</exception>
     public Task<MessageFailure> FailAsync(string reason, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(reason);
