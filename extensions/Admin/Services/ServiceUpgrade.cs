@@ -65,8 +65,10 @@ internal sealed class ServiceUpgrade(ServiceManager services, NodeConfig node, A
                 + "service again to downgrade it");
         }
 
-        string? obstacle = before is null ? null : RollingUpgrade.FindObstacle(node.Id, before.Version);
-        obstacle ??= RollingUpgrade.FindObstacle(await ReadStatusesAsync(cancellationToken).ConfigureAwait(false));
+        NodeStatus[] statuses = await ReadStatusesAsync(cancellationToken).ConfigureAwait(false);
+        string? obstacle = statuses.Length == 0 && before is not null
+            ? RollingUpgrade.FindObstacle(node.Id, before.Version)
+            : RollingUpgrade.FindObstacle(statuses);
         if (obstacle is not null)
         {
             throw SetupException.InvalidInput($"{node.Id} was not upgraded: {obstacle}");

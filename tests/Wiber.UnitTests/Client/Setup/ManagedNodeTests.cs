@@ -137,6 +137,7 @@ public sealed class ManagedNodeTests(SingleNode ready) : IClassFixture<SingleNod
 
         await AssertFailsAsync(UpgradeAsync, "the cluster has version 8, but a rolling upgrade requires version 9 (release 0.8); stop all nodes");
 
+        old.Answer = (context, _) => FakeApiNode.ProblemAsync(context, 401, "unauthorized");
         using var running = new FakeNode(FakeNode.Runs);
         string folder = Directory.CreateDirectory(services.Config.Nodes[0].DataDirectory).FullName;
         ((await StartAsync(running)) with { Version = "0.7.0" }).Write(folder);
