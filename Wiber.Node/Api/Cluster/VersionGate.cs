@@ -12,9 +12,10 @@ namespace Wiber.Node.Api.Cluster;
 /// </summary>
 /// <param name="isRaising">Whether the version is about to be raised.</param>
 /// <param name="timeoutMs">
-/// Counts from the first held request. After it, reads and management requests pass. The replica still rejects writes below the baseline.
+/// Counts from the first held request, and is shorter than a client's attempt timeout. After it, requests pass, but the replica still
+/// rejects writes below the baseline.
 /// </param>
-internal sealed class VersionGate(Func<bool> isRaising, int timeoutMs = 5_000)
+internal sealed class VersionGate(Func<bool> isRaising, int timeoutMs = 2_000)
 {
     private const int PollMs = 2;
 

@@ -19,7 +19,7 @@ internal sealed class EnduranceCluster(Hosts hosts, Recorder recorder) : IAsyncD
     /// <summary>Small segments, so that the archive and compaction work all the time.</summary>
     public const string LogSettings = "\n[log]\nsegment_bytes = 1048576\n";
 
-    private const int ClusterVersion = 7;
+    private const int ClusterVersion = 10;
 
     private HttpClient? _http;
     private int _lastId;
