@@ -10,7 +10,6 @@ internal sealed record TokenRotation(long? GraceMs = null, DateTimeOffset? Expir
 {
     public const long GraceMsDefault = 86_400_000;
     public const long GraceMsMax = 365 * GraceMsDefault;
-    public const string NotUpgraded = "tokens cannot be rotated until all nodes are upgraded; upgrade and start them, then retry";
 
     /// <summary>Omits the secret.</summary>
     public override string ToString() => nameof(TokenRotation);

@@ -254,9 +254,6 @@ public static class WiberErrorCodes
     /// <summary>The node does not require tokens, so it cannot manage them.</summary>
     public const string TokensDisabled = "tokens_disabled";
 
-    /// <summary>Tokens cannot be stored in the cluster until all nodes are upgraded.</summary>
-    public const string NotUpgraded = "not_upgraded";
-
     /// <summary>The leader cannot reach the node that is being added.</summary>
     public const string NodeUnreachable = "node_unreachable";
 

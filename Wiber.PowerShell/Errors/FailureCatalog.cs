@@ -140,8 +140,6 @@ internal static class FailureCatalog
             "UnknownToken", ErrorCategory.ObjectNotFound, "Run Get-WiberToken to list the tokens."),
         [WiberErrorCodes.TokensDisabled] = new(
             "TokensDisabled", ErrorCategory.NotEnabled, "Set tokens under [security] in cluster.toml, and restart the nodes."),
-        [WiberErrorCodes.NotUpgraded] = new(
-            "NotUpgraded", ErrorCategory.InvalidOperation, "Upgrade and start all nodes, and run the cmdlet again."),
         [WiberErrorCodes.UnknownGroup] = new(
             "UnknownGroup",
             ErrorCategory.ObjectNotFound,
