@@ -30,23 +30,25 @@ internal sealed class ChildProcesses : IDisposable
     private readonly SafeFileHandle? _list = AreListed ? File.OpenHandle(ListPath) : null;
 
     private readonly object _gate = new();
+    private readonly ProcessTree _tree = new();
     private readonly Runspace _runspace;
     private readonly Timer? _watch;
-    private ProcessTree? _tree;
     private string[] _earlier = [];
-    private string[] _guarded = [];
     private bool _isAttemptRunning;
 
     public ChildProcesses(Runspace runspace)
     {
         (_runspace, _ofThread) = (runspace, this);
         _watch = OperatingSystem.IsWindows() ? new Timer(_ => AddNativeCommands())
-            : AreListed ? new Timer(_ => GuardNew())
+            : AreListed && !IsGuarded ? new Timer(_ => GuardNew())
             : null;
     }
 
     /// <summary>Whether the system lists the children of a thread.</summary>
     public static bool AreListed { get; } = OperatingSystem.IsLinux() && File.Exists(ListPath);
+
+    /// <summary>Whether the sentinel of a worker already covers this process and its descendants, so that no timer is needed.</summary>
+    public static bool IsGuarded { get; set; }
 
     /// <summary>Adds a process to the attempt that the calling thread runs.</summary>
     public static void Track(Process process) => _ofThread?.Add(process);
@@ -69,8 +71,7 @@ internal sealed class ChildProcesses : IDisposable
         lock (_gate)
         {
             _isAttemptRunning = false;
-            Guard([]);
-            TakeTree()?.Dispose();
+            _tree.Release();
         }
     }
 
@@ -88,10 +89,14 @@ internal sealed class ChildProcesses : IDisposable
         // Each tick would block a pool thread while the script is held.
         StopWatching();
         AddNativeCommands();
-        using ProcessTree tree = TakeTree() ?? new ProcessTree();
-        Array.ForEach([.. GuardNew(), .. findOthers?.Invoke() ?? []], tree.Add);
-        bool wasRunning = tree.IsRunning;
-        tree.Stop(notice);
+        int[] children;
+        lock (_gate)
+        {
+            // This also keeps a last tick away from the tree.
+            (children, _isAttemptRunning) = (GuardNew(), false);
+        }
+
+        bool wasRunning = _tree.Stop([.. children, .. findOthers?.Invoke() ?? []], notice);
 
         // A stuck script may never end its attempt.
         Release();
@@ -105,21 +110,15 @@ internal sealed class ChildProcesses : IDisposable
     {
         lock (_gate)
         {
-            int[] children =
-                _isAttemptRunning ? [.. Read().Except(_earlier).Select(pid => int.Parse(pid, CultureInfo.InvariantCulture))] : [];
-            Guard(Array.ConvertAll(children, KillSentinel.Add));
+            if (!_isAttemptRunning)
+            {
+                return [];
+            }
+
+            int[] children = [.. Read().Except(_earlier).Select(pid => int.Parse(pid, CultureInfo.InvariantCulture))];
+            _tree.Guard(children);
             return children;
         }
-    }
-
-    private void Guard(string[] targets)
-    {
-        foreach (string exited in _guarded.Except(targets))
-        {
-            KillSentinel.Remove(exited);
-        }
-
-        _guarded = targets;
     }
 
     private void AddNativeCommands() => Array.ForEach(EngineInternals.FindPrograms(_runspace), Add);
@@ -132,23 +131,13 @@ internal sealed class ChildProcesses : IDisposable
             {
                 if (_isAttemptRunning && !process.HasExited)
                 {
-                    (_tree ??= new ProcessTree()).Add(process.Id);
+                    _tree.Add(process.Id);
                 }
             }
             catch (SystemException)
             {
                 // The process is elevated, or PowerShell is still starting it or has disposed of it.
             }
-        }
-    }
-
-    private ProcessTree? TakeTree()
-    {
-        lock (_gate)
-        {
-            ProcessTree? tree = _tree;
-            _tree = null;
-            return tree;
         }
     }
 

@@ -127,23 +127,18 @@ internal sealed class ScriptAttempt(object? input, CancellationToken cancellatio
     {
         lock (_gate)
         {
-            return _running is not var (shell, children) ? Task.CompletedTask : _stopping ??= Task.Factory.StartNew(
-                () =>
+            return _running is not var (shell, children) ? Task.CompletedTask : _stopping ??= OwnThread.Run(() =>
+            {
+                try
                 {
-                    try
-                    {
-                        children.StopNew(() => Message?.Stored.Job?.StopNotice ?? ProcessTree.Notice, FindPrograms);
-                    }
-                    finally
-                    {
-                        // BeginStop would wait on a foreground thread, which keeps the process alive while a .NET call is stuck.
-                        _ = Task.Factory.StartNew(
-                            shell.Stop, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-                    }
-                },
-                CancellationToken.None,
-                TaskCreationOptions.LongRunning,
-                TaskScheduler.Default);
+                    children.StopNew(() => Message?.Stored.Job?.StopNotice ?? ProcessTree.Notice, FindPrograms);
+                }
+                finally
+                {
+                    // BeginStop would wait on a foreground thread, which keeps the process alive while a .NET call is stuck.
+                    _ = OwnThread.Run(shell.Stop);
+                }
+            });
         }
     }
 

@@ -15,13 +15,11 @@ internal sealed class ProgramReceiver(string[] command, bool takesJson, WorkerSt
     /// <exception cref="MessageFailedException">The program failed, or cannot be started.</exception>
     public async Task SendAsync(Alert alert, CancellationToken cancellationToken)
     {
-        using RunningProgram program =
+        using SupervisedProcess program =
             Start(Encoding.UTF8.GetBytes($"{(takesJson ? WebhookBody.ToJsonLine(alert) : alert.Text)}\n"));
         using var output = new AttemptOutput(program, streams, job: null, captured: null, isShown: true);
-        await ((Task)program.Exit).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!program.Exit.IsCompleted)
+        if (!await program.WaitOrStopAsync(() => ProcessTree.Notice, cancellationToken))
         {
-            await program.StopAsync(() => ProcessTree.Notice);
             throw new OperationCanceledException(cancellationToken);
         }
 
@@ -32,13 +30,12 @@ internal sealed class ProgramReceiver(string[] command, bool takesJson, WorkerSt
         }
     }
 
-    private RunningProgram Start(byte[] input)
+    private SupervisedProcess Start(byte[] input)
     {
-        var start =
-            new ProcessStartInfo(command[0], command.Skip(1)) { RedirectStandardError = true, RedirectStandardOutput = true };
+        var start = new ProcessStartInfo(command[0], command.Skip(1)) { RedirectStandardOutput = true };
         try
         {
-            return RunningProgram.Start(start, () => ProgramStarter.Fill(input), usesTerminal: false);
+            return ProgramStarter.Start(start, () => ProgramStarter.Fill(input), usesTerminal: false);
         }
         catch (Exception error) when (error is Win32Exception or IOException or UnauthorizedAccessException)
         {

@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Processes;
 using Wiber.Client.Text;
 
 namespace Wiber.Tui.Handlers;
@@ -28,7 +29,7 @@ internal sealed class AttemptOutput : IDisposable
     /// <param name="job">The job, or null in a consumer group.</param>
     /// <param name="captured">Receives both streams, unless it is null.</param>
     /// <param name="isShown">Whether the standard output also goes to the worker's.</param>
-    public AttemptOutput(RunningProgram program, WorkerStreams streams, IRunningJob? job, CapturedOutput? captured, bool isShown)
+    public AttemptOutput(SupervisedProcess program, WorkerStreams streams, IRunningJob? job, CapturedOutput? captured, bool isShown)
     {
         (_streams, _job, _captured, _isShown) = (streams, job, captured, isShown);
         _output = program.Output is { } output ? streams.Track(new OutputPipe(output, ReceiveOutput), isShown) : null;

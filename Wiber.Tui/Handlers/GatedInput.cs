@@ -34,7 +34,7 @@ internal sealed class GatedInput(byte[] input, List<int> gates) : IDisposable
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
             };
-            _holder = ProgramStarter.Start(sleep, () => UnixPipe.Borrow(_pipe.SafePipeHandle));
+            _holder = ProgramStarter.WithInput(() => UnixPipe.Borrow(_pipe.SafePipeHandle), () => Process.Start(sleep));
         }
         catch (Win32Exception)
         {

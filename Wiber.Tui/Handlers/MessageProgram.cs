@@ -53,7 +53,7 @@ internal sealed class MessageProgram(
 
         using GatedInput? gated = gates.Count > 0 ? new GatedInput(payload, gates) : null;
         DateTime started = DateTime.UtcNow;
-        using RunningProgram program = Start(message, payload, files, gated);
+        using SupervisedProcess program = Start(message, payload, files, gated);
         var captured = new CapturedOutput();
         bool isShown = !answers && (streams.RelaysOutput(message) || !CapturesOutput(message));
         using var output = new AttemptOutput(program, streams, message.Job, CapturesOutput(message) ? captured : null, isShown);
@@ -64,13 +64,7 @@ internal sealed class MessageProgram(
             throw new MessageFailedException(PowerShellPrompts.Reason);
         }
 
-        await ((Task)program.Exit).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        bool isStopped = !program.Exit.IsCompleted;
-        if (isStopped)
-        {
-            await program.StopAsync(() => message.Job?.StopNotice ?? ProcessTree.Notice);
-        }
-
+        bool isStopped = !await program.WaitOrStopAsync(() => message.Job?.StopNotice ?? ProcessTree.Notice, cancellationToken);
         int exitCode = await program.Exit;
         await output.DrainAsync(cancellationToken);
         if (captured.IsLarge && message.Job is { KeepsOutput: true } job)
@@ -131,18 +125,17 @@ internal sealed class MessageProgram(
         return reply;
     }
 
-    private RunningProgram Start(Message message, byte[] payload, AttemptFiles files, GatedInput? gated)
+    private SupervisedProcess Start(Message message, byte[] payload, AttemptFiles files, GatedInput? gated)
     {
         var start = new ProcessStartInfo(command[0], UsesPayloadFile ? command.Skip(1) : PowerShellPrompts.Disable(command))
         {
-            RedirectStandardError = true,
             RedirectStandardOutput = CapturesOutput(message) || streams.RelaysOutput(message),
         };
         MessageEnvironment.Set(start.Environment, message, group);
         try
         {
             files.Prepare(start.Environment, UsesPayloadFile ? payload : null);
-            return RunningProgram.Start(start, () => gated?.Open() ?? ProgramStarter.Fill(UsesPayloadFile ? [] : payload), UsesTerminal);
+            return ProgramStarter.Start(start, () => gated?.Open() ?? ProgramStarter.Fill(UsesPayloadFile ? [] : payload), UsesTerminal);
         }
         catch (Exception fault) when (fault is Win32Exception or IOException or UnauthorizedAccessException)
         {

@@ -2,6 +2,8 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.IO.Pipes;
 using System.Runtime.InteropServices;
+using System.Text;
+using Wiber.Client.Processes;
 using Wiber.Tui.Terminal;
 
 namespace Wiber.Tui.Handlers;
@@ -16,9 +18,6 @@ namespace Wiber.Tui.Handlers;
 /// </summary>
 internal static partial class ProgramStarter
 {
-    /// <summary>The default of fs.pipe-max-size.</summary>
-    public const int PipeBytesMaxLinux = 1 << 20;
-
     private const int StandardInputWindows = -10;
 
     /// <summary>Every system's pipes hold this much.</summary>
@@ -29,8 +28,13 @@ internal static partial class ProgramStarter
     /// <summary>The original standard input. Null if the process was started without one: descriptor 0 is then the runtime's.</summary>
     private static readonly nint? Original =
         OperatingSystem.IsWindows() ? GetStdHandle(StandardInputWindows)
-        : StandardDescriptor.IsGiven(StandardDescriptor.Input) ? Dup(StandardDescriptor.Input)
+        : StandardDescriptor.IsGiven(StandardDescriptor.Input) ? UnixPipe.Dup(StandardDescriptor.Input)
         : null;
+
+    public static bool SharesProcessGroup(bool usesTerminal) => !OperatingSystem.IsWindows() && (usesTerminal || !SessionStarter.IsNeeded);
+
+    /// <summary>Returns the encoding of a new console on Windows.</summary>
+    public static Encoding GetConsoleEncoding() => CodePagesEncodingProvider.Instance.GetEncoding(GetOEMCP()) ?? Encoding.UTF8;
 
     /// <summary>
     /// For a Unix process without a standard input: executes the same command line again, with /dev/null as its input. Returns
@@ -51,10 +55,34 @@ internal static partial class ProgramStarter
         _ = Execute(program, arguments);
     }
 
+    /// <param name="start">The program.</param>
+    /// <param name="openInput">Opens its standard input.</param>
+    /// <param name="usesTerminal">Whether the program may prompt on a Unix terminal, and therefore also receives its Ctrl+C.</param>
     /// <exception cref="Win32Exception">The program cannot be started.</exception>
     /// <exception cref="IOException">The input cannot be stored.</exception>
     /// <exception cref="UnauthorizedAccessException">The input needs a temporary file, which cannot be created.</exception>
-    public static Process Start(ProcessStartInfo start, Func<SafeHandle> openInput)
+    public static SupervisedProcess Start(ProcessStartInfo start, Func<SafeHandle> openInput, bool usesTerminal)
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            // A new console has the system's code page, whereas Process would decode with that of the worker's.
+            start.StandardErrorEncoding = GetConsoleEncoding();
+            start.StandardOutputEncoding = start.RedirectStandardOutput ? start.StandardErrorEncoding : null;
+        }
+        else if (!SharesProcessGroup(usesTerminal))
+        {
+            lock (Gate)
+            {
+                using SafeHandle input = openInput();
+                return SupervisedProcess.StartInSession(start, input);
+            }
+        }
+
+        return WithInput(openInput, () => SupervisedProcess.Start(start));
+    }
+
+    /// <summary>Starts a process while this one has another standard input, which the new process inherits.</summary>
+    public static T WithInput<T>(Func<SafeHandle> openInput, Func<T> start)
     {
         if (Original is not { } original)
         {
@@ -69,7 +97,7 @@ internal static partial class ProgramStarter
             SetStandardInput(filled.DangerousGetHandle());
             try
             {
-                return Process.Start(start)!;
+                return start();
             }
             finally
             {
@@ -84,7 +112,7 @@ internal static partial class ProgramStarter
     /// <summary>Returns the read end of a pipe that holds the whole input, or null if no pipe is large enough.</summary>
     private static SafeHandle? FillPipe(byte[] input)
     {
-        if (input.Length > (OperatingSystem.IsLinux() ? PipeBytesMaxLinux : PipeBytesMin))
+        if (input.Length > (OperatingSystem.IsLinux() ? UnixPipe.BytesMaxLinux : PipeBytesMin))
         {
             return null;
         }
@@ -129,8 +157,8 @@ internal static partial class ProgramStarter
     [LibraryImport("libc", EntryPoint = "execv", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Execute(string program, string?[] arguments);
 
-    [LibraryImport("libc", EntryPoint = "dup")]
-    private static partial int Dup(int descriptor);
+    [LibraryImport("kernel32")]
+    private static partial int GetOEMCP();
 
     [LibraryImport("libc", EntryPoint = "dup2", SetLastError = true)]
     private static partial int Dup2(int from, int to);

@@ -36,7 +36,7 @@ internal static partial class SuspendLines
         {
             ReadOnlySpan<byte> line = input.Slice(start, length);
             if (CouldSuspend(Encoding.UTF8.GetString(line), isTranslated)
-                || (OperatingSystem.IsWindows() && CouldSuspend(RunningProgram.GetConsoleEncoding().GetString(line), isTranslated)))
+                || (OperatingSystem.IsWindows() && CouldSuspend(ProgramStarter.GetConsoleEncoding().GetString(line), isTranslated)))
             {
                 ends.Add(start + length + 1);
             }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Wiber.Client.Api;
+using Wiber.Client.Processes;
 using Wiber.Client.Services;
 using Wiber.Client.Text;
 using Wiber.Tui.Terminal;

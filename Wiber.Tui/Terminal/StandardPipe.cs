@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
-using Wiber.Tui.Handlers;
+using Wiber.Client.Processes;
 
 namespace Wiber.Tui.Terminal;
 

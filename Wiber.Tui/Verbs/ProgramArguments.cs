@@ -77,7 +77,7 @@ internal sealed class ProgramArguments
 
         var grace = TimeSpan.FromMilliseconds(arguments.GetValue(_shutdownGrace) ?? GraceMsDefault);
         bool usesTerminal = arguments.GetValue(_shutdownGrace) is null or 0;
-        using SignalSentinel? signals = RunningProgram.SharesProcessGroup(usesTerminal) ? new() : null;
+        using SignalSentinel? signals = ProgramStarter.SharesProcessGroup(usesTerminal) ? new() : null;
         using var streams = new WorkerStreams(context.Streams);
         var handler = new MessageProgram(command, group, context.IsJson, streams, arguments.GetValue(_reply), context.CancellationToken)
         {

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.IO.Pipes;
 using Wiber.Client;
 using Wiber.Client.Configuration;
+using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Client.Services;
 using Wiber.Tui.CommandLine;
@@ -34,12 +35,11 @@ internal sealed class WorkerHost(WorkerFiles files, Action<string> log)
     {
         using var readyPipe = new AnonymousPipeServerStream(PipeDirection.In, HandleInheritability.Inheritable);
         using var stopPipe = new AnonymousPipeServerStream(PipeDirection.Out, HandleInheritability.Inheritable);
-        using Process worker = Start($"{readyPipe.GetClientHandleAsString()} {stopPipe.GetClientHandleAsString()}");
+        using SupervisedProcess worker = Start($"{readyPipe.GetClientHandleAsString()} {stopPipe.GetClientHandleAsString()}");
         readyPipe.DisposeLocalCopyOfClientHandle();
         stopPipe.DisposeLocalCopyOfClientHandle();
-        worker.StandardInput.Close();
-        Task output = Task.WhenAll(CopyAsync(worker.StandardOutput), CopyAsync(worker.StandardError));
-        Task exit = worker.WaitForExitAsync(CancellationToken.None);
+        Task output = Task.WhenAll(CopyAsync(worker.Output!), CopyAsync(worker.Error));
+        Task exit = worker.Exit;
 
         Task<TimeSpan?> ready = ReadGraceAsync(readyPipe);
         await Task.WhenAny(ready, exit, Task.Delay(StartTimeout, stop));
@@ -61,15 +61,23 @@ internal sealed class WorkerHost(WorkerFiles files, Action<string> log)
         }
 
         stopPipe.Close();
-        bool hasExited = await WaitOrKillAsync(worker, exit, timeout);
+        using var deadline = new CancellationTokenSource(timeout);
+        bool hasExited = await worker.WaitOrStopAsync(() => TimeSpan.Zero, deadline.Token);
         await output.WaitAsync(OutputTimeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (hasExited && !stop.IsCancellationRequested)
+        if (!hasExited)
         {
-            log($"wiber: the worker exited with code {worker.ExitCode}");
-            return worker.ExitCode == ServiceLink.NoRestartExitCode ? worker.ExitCode : ExitCode.Failed;
+            log($"wiber: killed the worker, because it did not stop within {timeout.TotalSeconds:0} s");
+            return ExitCode.Failed;
         }
 
-        return hasExited ? ExitCode.Done : ExitCode.Failed;
+        if (stop.IsCancellationRequested)
+        {
+            return ExitCode.Done;
+        }
+
+        int exitCode = await worker.Exit;
+        log($"wiber: the worker exited with code {exitCode}");
+        return exitCode == ServiceLink.NoRestartExitCode ? exitCode : ExitCode.Failed;
     }
 
     private static async Task<TimeSpan?> ReadGraceAsync(Stream pipe)
@@ -80,21 +88,6 @@ internal sealed class WorkerHost(WorkerFiles files, Action<string> log)
             : null;
     }
 
-    private async Task<bool> WaitOrKillAsync(Process worker, Task exit, TimeSpan timeout)
-    {
-        try
-        {
-            await exit.WaitAsync(timeout);
-            return true;
-        }
-        catch (TimeoutException)
-        {
-            log($"wiber: killing the worker, because it did not stop within {timeout.TotalSeconds:0} s");
-            worker.Kill(entireProcessTree: true);
-            return false;
-        }
-    }
-
     private async Task CopyAsync(StreamReader output)
     {
         while (await output.ReadLineAsync() is { } line)
@@ -103,13 +96,12 @@ internal sealed class WorkerHost(WorkerFiles files, Action<string> log)
         }
     }
 
-    private Process Start(string link)
+    private SupervisedProcess Start(string link)
     {
         WorkerDefinition definition = files.Read();
         ProcessStartInfo start = WorkerCommand.Resolve(definition, log);
         start.WorkingDirectory = definition.Directory;
-        start.CreateNoWindow = true;
-        start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
+        start.RedirectStandardInput = start.RedirectStandardOutput = true;
         start.StandardOutputEncoding = start.StandardErrorEncoding = System.Text.Encoding.UTF8;
         start.Environment[ServiceLink.Variable] = link;
         start.Environment[ClusterConfig.PathVariable] = definition.Config;
@@ -137,7 +129,7 @@ internal sealed class WorkerHost(WorkerFiles files, Action<string> log)
 
         try
         {
-            return Process.Start(start)!;
+            return SupervisedProcess.Start(start, endsWithParent: false);
         }
         catch (Win32Exception error)
         {

@@ -91,7 +91,7 @@ Describe 'An isolated handler' {
         $null = Register-WiberHandler $queue -Isolated { $PID; [Environment]::FailFast('boom') }
         $job = Start-WiberJob $queue x | Wait-WiberJob -Timeout 120
 
-        $job.LastError.Split("`n")[0] | Should -Match 'exit code -?\d+: Process terminated\. boom$'
+        $job.LastError | Should -Match '^exit code -?\d+: Process terminated\.\s+boom\n'
         $id = $job | Receive-WiberJob 2>$null 6>$null
         (Get-ChildItem ([IO.Path]::GetTempPath()) -Name) -match "^(clr-debug-pipe|dotnet-diagnostic|CoreFxPipe).*[-.]$id[-.]" | Should -BeNullOrEmpty
     }

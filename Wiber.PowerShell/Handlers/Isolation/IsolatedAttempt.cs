@@ -5,21 +5,19 @@ using System.IO.Pipes;
 using System.Management.Automation;
 using System.Text;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Processes;
 using Wiber.PowerShell.Errors;
 
 namespace Wiber.PowerShell.Handlers.Isolation;
 
-/// <summary>
-/// Runs an attempt in a new process, and applies the reports of its <see cref="IsolatedSession"/>. Blocking calls get threads of their
-/// own, because blocked pool threads would delay heartbeats.
-/// </summary>
+/// <summary>Runs an attempt in a new process, and applies the reports of its <see cref="IsolatedSession"/>.</summary>
 internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt attempt, HandlerLog output, HandlerLog warnings)
 {
     /// <summary>On Windows, a synchronous handle cannot read and write at once.</summary>
     public const PipeOptions DuplexOptions = PipeOptions.Asynchronous | PipeOptions.CurrentUserOnly;
 
-    private const int ConsoleChunkChars = 4096;
+    private const int ErrorStartCharsMax = 400;
 
     /// <summary>The path of a socket has at most 103 bytes on macOS, and 107 on Linux.</summary>
     private const int SocketFolderBytesMax = 80;
@@ -37,7 +35,10 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
 
     private readonly object _gate = new();
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly CrashText _crash = new();
+
+    /// <summary>.NET writes the cause of a crash before a stack trace, which displaces it from the end of the output.</summary>
+    private volatile string _errorStart = "";
+
     private AttemptTimer? _pausedTimer;
     private (ReportKind Kind, string? Reason)? _result;
     private bool _hasEnded;
@@ -54,8 +55,6 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
         // The script may inherit another TMPDIR, so the name of a socket is absolute.
         string folder = Encoding.UTF8.GetByteCount(Path.GetTempPath()) <= SocketFolderBytesMax ? Path.GetTempPath() : "/tmp/";
         string name = (OperatingSystem.IsWindows() ? "" : folder) + $"wiber-{Path.GetRandomFileName()}";
-        ProcessStartInfo start = launcher.CreateStart(name);
-        string tag = KillSentinel.Add(start);
 
         // Until it has its own session, the process receives the terminal's signals as a program does.
         attempt.UsesPrograms = true;
@@ -63,8 +62,8 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
         try
         {
             using var pipe = new NamedPipeServerStream(name, PipeDirection.InOut, 1, PipeTransmissionMode.Byte, DuplexOptions);
-            using Process process = Start(start);
-            attempt.Outcome.SetResult(await SuperviseAsync(process, tag, pipe, cancellationToken).ConfigureAwait(false));
+            using SupervisedProcess process = Start(launcher.CreateStart(name));
+            attempt.Outcome.SetResult(await SuperviseAsync(process, pipe, cancellationToken).ConfigureAwait(false));
         }
         finally
         {
@@ -74,17 +73,14 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
             }
 
             ResumeTimer();
-            KillSentinel.Remove(tag);
         }
     }
 
-    private static Process Start(ProcessStartInfo start)
+    private static SupervisedProcess Start(ProcessStartInfo start)
     {
         try
         {
-            Process process = Process.Start(start)!;
-            process.StandardInput.Close();
-            return process;
+            return SupervisedProcess.Start(start);
         }
         catch (Win32Exception error)
         {
@@ -92,8 +88,19 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
         }
     }
 
-    private static Task RunOnThread(Action action) =>
-        Task.Factory.StartNew(action, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    /// <summary>Deletes the Unix sockets of .NET and PowerShell, which only a graceful exit removes.</summary>
+    private static void DeleteSockets(int pid)
+    {
+        string[] patterns = [$"clr-debug-pipe-{pid}-*", $"dotnet-diagnostic-{pid}-*", $"CoreFxPipe_PSHost.*.{pid}.*"];
+        try
+        {
+            Array.ForEach([.. patterns.SelectMany(pattern => Directory.GetFiles(Path.GetTempPath(), pattern))], File.Delete);
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            // An earlier process of another user had the same ID.
+        }
+    }
 
     /// <returns>Whether the task has completed.</returns>
     private static async Task<bool> WaitAsync(Task task, TimeSpan timeout, CancellationToken cancellationToken = default)
@@ -103,13 +110,10 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
     }
 
     /// <returns>Null if the attempt succeeded, otherwise the reason.</returns>
-    private async Task<string?> SuperviseAsync(Process process, string tag, NamedPipeServerStream pipe, CancellationToken cancellationToken)
+    private async Task<string?> SuperviseAsync(SupervisedProcess process, NamedPipeServerStream pipe, CancellationToken cancellationToken)
     {
-        using var tree = new ProcessTree();
-        tree.Add(process.Id);
-        (StreamReader standardOutput, StreamReader standardError) = (process.StandardOutput, process.StandardError);
-        Task console = Task.WhenAll(RunOnThread(() => Copy(standardOutput, crash: null)), RunOnThread(() => Copy(standardError, _crash)));
-        Task exited = process.WaitForExitAsync(CancellationToken.None);
+        OutputPipe[] streams = [Copy(process.Output!, isError: false), Copy(process.Error, isError: true)];
+        Task exited = process.Exit;
         using var unconnected = new CancellationTokenSource();
         Task reports = ExchangeAsync(pipe, unconnected.Token);
         Task responded = Task.WhenAny(_started.Task, reports, exited);
@@ -120,36 +124,38 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
         if (isResponding && !await WaitAsync(reports, Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))
         {
             byte[] request = BitConverter.GetBytes(FindNotice().Ticks);
-            _ = RunOnThread(() => pipe.Write(request));
+            _ = OwnThread.Run(() => pipe.Write(request));
             await WaitAsync(reports, FindNotice() + ScriptRunner.StopTimeout, CancellationToken.None).ConfigureAwait(false);
         }
 
         bool hasExited = isResponding && await WaitAsync(exited, ExitTimeout, cancellationToken).ConfigureAwait(false);
+        int? exitCode = hasExited ? await process.Exit.ConfigureAwait(false) : null;
         bool hasResult = _result is { Kind: ReportKind.Ended }
-            || (_result is not null && hasExited && process.ExitCode == 0 && !cancellationToken.IsCancellationRequested);
+            || (_result is not null && exitCode == 0 && !cancellationToken.IsCancellationRequested);
         if (!hasResult || !hasExited)
         {
-            await RunOnThread(() => tree.Stop(FindNotice)).ConfigureAwait(false);
-            ProcessGroup.Kill(process.Id);
-
-            // A program such as timeout leaves the process group.
-            await RunOnThread(() => KillSentinel.Kill(tag, ExitTimeout)).ConfigureAwait(false);
+            await process.StopAsync(FindNotice).ConfigureAwait(false);
+            await process.KillOrphansAsync().ConfigureAwait(false);
             if (await WaitAsync(exited, ExitTimeout, CancellationToken.None).ConfigureAwait(false) && !OperatingSystem.IsWindows())
             {
-                Leftovers.DeleteSockets(process.Id);
+                DeleteSockets(process.Id);
             }
         }
 
-        if (!await WaitAsync(console, DrainTimeout, CancellationToken.None).ConfigureAwait(false) && !OperatingSystem.IsWindows())
+        await WaitAsync(Task.WhenAll(streams.Select(stream => stream.Reading)), DrainTimeout, CancellationToken.None).ConfigureAwait(false);
+        Array.ForEach(streams, stream => stream.HandOver(isShown: false));
+        if (hasResult)
         {
-            Array.ForEach([standardOutput, standardError], Leftovers.KeepReading);
+            return _result!.Value.Reason;
         }
 
-        return hasResult ? _result!.Value.Reason
-            : hasExited ? $"the PowerShell process of the attempt ended with exit code {process.ExitCode}"
-                + (_crash.Cause is { } cause ? $": {cause}" : "")
-            : cancellationToken.IsCancellationRequested ? ScriptAttempt.Stopped
-            : "the PowerShell process of the attempt does not respond";
+        if (exitCode is not { } code)
+        {
+            return cancellationToken.IsCancellationRequested ? ScriptAttempt.Stopped : "the PowerShell process of the attempt does not respond";
+        }
+
+        string error = _errorStart.Trim();
+        return error.Length > 0 ? JobError.OfProgram(code, error) : $"the PowerShell process of the attempt ended with exit code {code}";
     }
 
     private TimeSpan FindNotice() => Job?.StopNotice ?? ProcessTree.Notice;
@@ -160,7 +166,7 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
     private async Task ExchangeAsync(NamedPipeServerStream pipe, CancellationToken unconnected)
     {
         await pipe.WaitForConnectionAsync(unconnected).ConfigureAwait(false);
-        await RunOnThread(() =>
+        await OwnThread.Run(() =>
         {
             pipe.Write(launcher.CreateRequest(attempt.Message));
             var reader = new BinaryReader(new BufferedStream(pipe));
@@ -219,23 +225,25 @@ internal sealed class IsolatedAttempt(IsolatedLauncher launcher, ScriptAttempt a
     /// Adds what bypasses PowerShell's streams to the output, such as the cause of a crash. After the attempt it discards the text, so
     /// that a program that was left running does not block.
     /// </summary>
-    private void Copy(StreamReader stream, CrashText? crash)
+    private OutputPipe Copy(StreamReader stream, bool isError)
     {
-        using StreamReader owned = stream;
         var console = new AttemptOutput(attempt, new HandlerHost((_, _) => { }), output, warnings);
-        char[] chunk = new char[ConsoleChunkChars];
-        for (int count; (count = stream.Read(chunk)) > 0;)
+        return new OutputPipe(stream, (_, chunk) =>
         {
-            crash?.Add(chunk.AsSpan(0, count));
+            string text = chunk.ToString().Replace("\r\n", "\n", StringComparison.Ordinal);
+            if (isError && _errorStart.Length < ErrorStartCharsMax)
+            {
+                _errorStart = JobError.TakeStart(_errorStart + text, ErrorStartCharsMax);
+            }
+
             lock (_gate)
             {
-                string[] lines =
-                    _hasEnded ? [""] : new string(chunk, 0, count).Replace("\r\n", "\n", StringComparison.Ordinal).Split('\n');
+                string[] lines = _hasEnded ? [""] : text.Split('\n');
                 for (int index = 0; index < lines.Length - (lines[^1].Length == 0 ? 1 : 0); index++)
                 {
                     console.WriteHost(lines[index], endsLine: index < lines.Length - 1);
                 }
             }
-        }
+        });
     }
 }

@@ -58,10 +58,8 @@ internal sealed class IsolatedLauncher(HandlerSource source, RunspaceTemplate te
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
-            RedirectStandardError = true,
             StandardOutputEncoding = _outputEncoding,
             StandardErrorEncoding = _outputEncoding,
-            CreateNoWindow = true,
             WorkingDirectory = home,
         };
         start.Environment.Clear();

@@ -1,5 +1,6 @@
 using System.IO.Pipes;
 using Wiber.Client.Consuming;
+using Wiber.Client.Processes;
 using Wiber.PowerShell.Jobs;
 using Wiber.PowerShell.Messages;
 
@@ -32,6 +33,7 @@ internal sealed class IsolatedSession : IDisposable
     public static void Run(string pipeName)
     {
         ProcessGroup.Create();
+        ChildProcesses.IsGuarded = true;
         using var session = new IsolatedSession(pipeName);
         session.Serve();
     }

@@ -5,7 +5,7 @@ using System.IO.Pipes;
 using System.Runtime.InteropServices;
 using System.Text;
 
-namespace Wiber.Tui.Handlers;
+namespace Wiber.Client.Processes;
 
 /// <summary>
 /// Reads a program's standard output or error to its end, and closes it. It has its own thread, because a slow reader of the worker's
@@ -16,7 +16,7 @@ internal sealed class OutputPipe
     /// <summary>One read empties a pipe of the usual size, so it does not split a line that was written at once.</summary>
     private const int ChunkBytes = 64 * 1024;
 
-    private readonly Lock _gate = new();
+    private readonly object _gate = new();
     private readonly SafeHandle? _unixHandle;
     private bool _isClosed;
     private volatile bool _isHandedOver;
@@ -26,12 +26,13 @@ internal sealed class OutputPipe
 
     /// <param name="source">The pipe. Only its stream and its encoding are used.</param>
     /// <param name="receive">Receives each chunk, both as bytes and as text.</param>
-    public OutputPipe(StreamReader source, Action<ReadOnlySpan<byte>, ReadOnlySpan<char>> receive)
+    public OutputPipe(StreamReader source, ChunkHandler receive)
     {
         _unixHandle = OperatingSystem.IsWindows() ? null : ((PipeStream)source.BaseStream).SafePipeHandle;
-        Reading = Task.Factory.StartNew(
-            () => Read(source, receive), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        Reading = OwnThread.Run(() => Read(source, receive));
     }
+
+    public delegate void ChunkHandler(ReadOnlySpan<byte> bytes, ReadOnlySpan<char> text);
 
     /// <summary>A child process can keep the pipe open after the program has exited.</summary>
     public Task Reading { get; }
@@ -45,7 +46,7 @@ internal sealed class OutputPipe
             {
                 return _isClosed
                     || ((_unixHandle is null || !UnixPipe.IsReadable(_unixHandle)) && !_isReceiving)
-                    || Interlocked.Read(ref _received) - _receivedAtExit > ProgramStarter.PipeBytesMaxLinux + ChunkBytes;
+                    || Interlocked.Read(ref _received) - _receivedAtExit > UnixPipe.BytesMaxLinux + ChunkBytes;
             }
         }
     }
@@ -63,20 +64,29 @@ internal sealed class OutputPipe
                 return;
             }
 
-            string script = $"trap '' HUP INT; exec /bin/cat -u 2>/dev/null{(isShown ? "" : " >/dev/null")}";
+            // The redirections of sh accept only one digit. A child that inherits standard input changes the terminal's settings.
+            using SafeHandle inherited = UnixPipe.CreateInheritable(handle);
+            string script = $"trap '' HUP INT TERM; exec /bin/cat -u /dev/fd/{inherited.DangerousGetHandle()}";
+            var start = new ProcessStartInfo("/bin/sh", ["-c", $"{script} 2>/dev/null{(isShown ? "" : " >/dev/null")}"])
+            {
+                RedirectStandardInput = true,
+                RedirectStandardOutput = !isShown,
+                RedirectStandardError = true,
+                WorkingDirectory = "/",
+            };
             try
             {
-                ProgramStarter.Start(new ProcessStartInfo("/bin/sh", ["-c", script]), () => UnixPipe.Borrow(handle)).Dispose();
+                Process.Start(start)!.Dispose();
                 _isHandedOver = true;
             }
-            catch (Exception error) when (error is Win32Exception or IOException)
+            catch (Win32Exception)
             {
                 // Only a minimal container lacks a shell, and its programs end with the worker.
             }
         }
     }
 
-    private void Read(StreamReader source, Action<ReadOnlySpan<byte>, ReadOnlySpan<char>> receive)
+    private void Read(StreamReader source, ChunkHandler receive)
     {
         Decoder decoder = source.CurrentEncoding.GetDecoder();
         byte[] bytes = GC.AllocateUninitializedArray<byte>(ChunkBytes);

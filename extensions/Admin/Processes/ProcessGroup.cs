@@ -1,8 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
-using Wiber.Client.Processes;
 
-namespace Wiber.PowerShell.Handlers.Isolation;
+namespace Wiber.Client.Processes;
 
 /// <summary>
 /// The Unix session of an isolated process. It keeps the terminal's signals away, and finds the programs whose parent has exited. On

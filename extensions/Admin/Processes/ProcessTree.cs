@@ -6,9 +6,9 @@ using Wiber.Client.Consuming.Queues;
 
 namespace Wiber.Client.Processes;
 
-/// <summary>The programs of one attempt and their descendants. Disposing of it leaves them running. Not thread-safe.</summary>
-/// <remarks>Windows kills them if this process exits before that. On Linux, the <see cref="KillSentinel"/> does.</remarks>
-internal sealed class ProcessTree : IDisposable
+/// <summary>The programs of one attempt and their descendants. Only <see cref="Guard"/> may overlap with other calls.</summary>
+/// <remarks>If this process exits first, job objects kill them on Windows, and the <see cref="KillSentinel"/> on Linux.</remarks>
+internal sealed class ProcessTree
 {
     /// <summary>The time between SIGTERM and SIGKILL.</summary>
     public static readonly TimeSpan Notice = RunningJob.StopNoticeMax;
@@ -23,8 +23,31 @@ internal sealed class ProcessTree : IDisposable
 
     private readonly Dictionary<int, string> _startTokens = [];
     private readonly List<SafeFileHandle> _jobs = [];
+    private readonly object _gate = new();
+    private string[] _guarded = [];
 
-    public bool IsRunning => _startTokens.Keys.Any(IsAlive);
+    private bool IsRunning => _startTokens.Keys.Any(IsAlive);
+
+    /// <summary>Makes these programs end with this process. Call it again without a program that has exited.</summary>
+    public void Guard(int[] pids)
+    {
+        lock (_gate)
+        {
+            if (OperatingSystem.IsWindows())
+            {
+                Array.ForEach(pids, Add);
+                return;
+            }
+
+            string[] targets = Array.ConvertAll(pids, KillSentinel.Add);
+            foreach (string exited in _guarded.Except(targets))
+            {
+                KillSentinel.Remove(exited);
+            }
+
+            _guarded = targets;
+        }
+    }
 
     /// <summary>Adds a program. On Windows it enters a job object, which also finds descendants whose parent has exited.</summary>
     public void Add(int pid)
@@ -44,8 +67,13 @@ internal sealed class ProcessTree : IDisposable
     /// Windows has no safe equivalent of SIGTERM, so the processes are killed at once. At Ctrl+Break, PowerShell enters its debugger,
     /// which executes the unread standard input: the payload.
     /// </remarks>
-    public void Stop(Func<TimeSpan> notice)
+    /// <param name="pids">The programs to add first.</param>
+    /// <param name="notice">Returns the time between SIGTERM and the kill.</param>
+    /// <returns>Whether a program was running.</returns>
+    public bool Stop(int[] pids, Func<TimeSpan> notice)
     {
+        Array.ForEach(pids, Add);
+        bool wasRunning = IsRunning;
         if (!OperatingSystem.IsWindows())
         {
             Terminate();
@@ -56,10 +84,14 @@ internal sealed class ProcessTree : IDisposable
         }
 
         Kill();
+        return wasRunning;
     }
 
-    public void Dispose()
+    /// <summary>Forgets all programs, which then survive this process.</summary>
+    public void Release()
     {
+        Guard([]);
+        _startTokens.Clear();
         foreach (SafeFileHandle job in _jobs)
         {
             SetLimits(job, BreakawayOk);

@@ -2,9 +2,8 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.IO.Pipes;
 using System.Runtime.InteropServices;
-using Wiber.Tui.Terminal;
 
-namespace Wiber.Tui.Handlers;
+namespace Wiber.Client.Processes;
 
 /// <summary>
 /// Starts a program in a new Unix session with posix_spawn, which <see cref="Process"/> cannot do. A terminal sends Ctrl+C to its whole
@@ -24,33 +23,26 @@ internal static partial class SessionStarter
     /// <summary>Exceeds the size of posix_spawnattr_t and posix_spawn_file_actions_t in glibc, musl and macOS.</summary>
     private const int OpaqueBytes = 1_024;
 
+    /// <summary>Returns the process ID for <see cref="Wait"/>, the standard error, and the standard output if redirected.</summary>
+    /// <remarks>On macOS, a new pipe is inheritable for a moment, so start no other process meanwhile.</remarks>
     /// <exception cref="Win32Exception">The program cannot be started.</exception>
-    public static RunningProgram Start(ProcessStartInfo start, Func<SafeHandle> openInput)
+    public static (int Pid, StreamReader Error, StreamReader? Output) Start(ProcessStartInfo start, SafeHandle input)
     {
-        AnonymousPipeServerStream? error = null;
+        var error = new AnonymousPipeServerStream(PipeDirection.In);
         AnonymousPipeServerStream? output = null;
-
-        // On macOS, a new pipe is inheritable for a moment.
-        lock (ProgramStarter.Gate)
+        try
         {
-            try
-            {
-                using SafeHandle filled = openInput();
-                error = new AnonymousPipeServerStream(PipeDirection.In);
-                output = start.RedirectStandardOutput ? new AnonymousPipeServerStream(PipeDirection.In) : null;
-                using SafeHandle errorEnd = error.ClientSafePipeHandle;
-                using SafeHandle? outputEnd = output?.ClientSafePipeHandle;
-                int pid = Spawn(start, [filled, outputEnd, errorEnd]);
-                Task<int> exit = Task.Factory.StartNew(
-                    () => Wait(pid), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-                return new RunningProgram(pid, exit, new StreamReader(error), output is null ? null : new StreamReader(output));
-            }
-            catch
-            {
-                error?.Dispose();
-                output?.Dispose();
-                throw;
-            }
+            using SafeHandle errorEnd = error.ClientSafePipeHandle;
+            output = start.RedirectStandardOutput ? new AnonymousPipeServerStream(PipeDirection.In) : null;
+            using SafeHandle? outputEnd = output?.ClientSafePipeHandle;
+            int pid = Spawn(start, [input, outputEnd, errorEnd]);
+            return (pid, new StreamReader(error), output is null ? null : new StreamReader(output));
+        }
+        catch
+        {
+            error.Dispose();
+            output?.Dispose();
+            throw;
         }
     }
 
@@ -64,7 +56,7 @@ internal static partial class SessionStarter
         {
             // POSIX_SPAWN_SETSID.
             Require(SetFlags(attributes, (short)(OperatingSystem.IsLinux() ? 0x80 : 0x400)));
-            for (int descriptor = StandardDescriptor.Input; descriptor < streams.Length; descriptor++)
+            for (int descriptor = 0; descriptor < streams.Length; descriptor++)
             {
                 Require(streams[descriptor] is { } stream ? AddDup2(actions, (int)stream.DangerousGetHandle(), descriptor) : 0);
             }
@@ -85,7 +77,7 @@ internal static partial class SessionStarter
     }
 
     /// <summary>Returns the exit code, or 128 plus the number of the signal that ended the process.</summary>
-    private static int Wait(int pid)
+    public static int Wait(int pid)
     {
         int status;
         while (WaitPid(pid, out status, 0) < 0)

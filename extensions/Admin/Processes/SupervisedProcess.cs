@@ -1,124 +1,143 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
-using System.Text;
-using Wiber.Client.Processes;
 
-namespace Wiber.Tui.Handlers;
+namespace Wiber.Client.Processes;
 
-/// <summary>A program that handles one message.</summary>
-/// <param name="pid">Its process ID.</param>
-/// <param name="exit">Completes with its exit code.</param>
-/// <param name="error">Its standard error, which the reader closes.</param>
-/// <param name="output">Its standard output, which the reader closes, or null if that is not redirected.</param>
-internal sealed partial class RunningProgram(int pid, Task<int> exit, StreamReader error, StreamReader? output) : IDisposable
+/// <summary>
+/// A child process with its descendants: the program of a job, an isolated PowerShell, or the worker of a service. On Windows and
+/// Linux, they are killed if this process ends before the disposal. Disposal leaves them running.
+/// </summary>
+internal sealed class SupervisedProcess : IDisposable
 {
+    private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(10);
+
     private readonly ProcessTree _tree = new();
-    private Task<int> _exit = exit;
+    private readonly string? _tag;
 
-    public int Id => pid;
-
-    public Task<int> Exit => _exit;
-
-    public StreamReader Error => error;
-
-    public StreamReader? Output => output;
-
-    public static bool SharesProcessGroup(bool usesTerminal) => !OperatingSystem.IsWindows() && (usesTerminal || !SessionStarter.IsNeeded);
-
-    /// <summary>Returns the encoding of a new console on Windows.</summary>
-    public static Encoding GetConsoleEncoding() => CodePagesEncodingProvider.Instance.GetEncoding(GetOEMCP()) ?? Encoding.UTF8;
-
-    /// <summary>Starts a program. On Windows and Linux, it and its descendants are killed if this process ends first.</summary>
-    /// <param name="start">The program.</param>
-    /// <param name="openInput">Opens its standard input.</param>
-    /// <param name="usesTerminal">Whether the program may prompt on a Unix terminal, and therefore also receives its Ctrl+C.</param>
-    public static RunningProgram Start(ProcessStartInfo start, Func<SafeHandle> openInput, bool usesTerminal)
+    private SupervisedProcess(ProcessStartInfo start, SafeHandle? sessionInput, bool endsWithParent)
     {
-        string tag = KillSentinel.Add(start);
+        PipeSignal.RestoreForPrograms();
+        start.RedirectStandardError = true;
+
+        // Ctrl+Break reaches every process of a console, and makes PowerShell execute its unread standard input. So the process
+        // gets a hidden console of its own, from which it cannot write to this one.
+        start.CreateNoWindow = true;
+        _tag = endsWithParent ? KillSentinel.Add(start) : null;
         try
         {
-            RunningProgram program = Launch(start, openInput, usesTerminal);
+            Process? process = null;
+            if (sessionInput is null)
+            {
+                process = Process.Start(start)!;
+                (Id, Error) = (process.Id, process.StandardError);
+                Output = start.RedirectStandardOutput ? process.StandardOutput : null;
+                if (start.RedirectStandardInput)
+                {
+                    process.StandardInput.Close();
+                }
+            }
+            else
+            {
+                (Id, Error, Output) = SessionStarter.Start(start, sessionInput);
+            }
 
             // The ID covers a program that clears its environment.
-            string id = KillSentinel.Add(program.Id);
-            program._exit = ReleaseAsync(program._exit, tag, id);
-            return program;
+            _tree.Guard(endsWithParent ? [Id] : []);
+            Exit = WaitAsync(process);
         }
         catch
         {
-            KillSentinel.Remove(tag);
+            Dispose();
             throw;
         }
     }
 
-    /// <summary>Stops the program and its descendants, as <see cref="ProcessTree.Stop"/> does.</summary>
-    public Task StopAsync(Func<TimeSpan> notice) =>
-        Task.Factory.StartNew(() => Stop(notice), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    public int Id { get; }
 
-    public void Dispose() => _tree.Dispose();
+    /// <summary>Completes with the exit code.</summary>
+    public Task<int> Exit { get; }
 
-    private static RunningProgram Launch(ProcessStartInfo start, Func<SafeHandle> openInput, bool usesTerminal)
+    /// <summary>The standard error, which its reader closes.</summary>
+    public StreamReader Error { get; }
+
+    /// <summary>The standard output, which its reader closes, or null if it is not redirected.</summary>
+    public StreamReader? Output { get; }
+
+    /// <summary>Starts a process in this process group. If its standard input is redirected, it is empty.</summary>
+    /// <param name="start">The program.</param>
+    /// <param name="endsWithParent">False for a child that detects the end of this process, and then stops gracefully.</param>
+    /// <exception cref="Win32Exception">The program cannot be started.</exception>
+    public static SupervisedProcess Start(ProcessStartInfo start, bool endsWithParent = true) =>
+        new(start, sessionInput: null, endsWithParent);
+
+    /// <summary>Starts a process in a new Unix session, with the given standard input.</summary>
+    /// <exception cref="Win32Exception">The program cannot be started.</exception>
+    public static SupervisedProcess StartInSession(ProcessStartInfo start, SafeHandle input) =>
+        new(start, input, endsWithParent: true);
+
+    /// <summary>Waits for the exit, and calls <see cref="StopAsync"/> if the token is canceled first.</summary>
+    /// <returns>Whether the process has exited by itself.</returns>
+    public async Task<bool> WaitOrStopAsync(Func<TimeSpan> notice, CancellationToken stop)
     {
-        PipeSignal.RestoreForPrograms();
-        if (OperatingSystem.IsWindows())
+        await ((Task)Exit).WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (Exit.IsCompleted)
         {
-            // Ctrl+Break reaches every process of a console, and makes PowerShell execute its unread standard input. So the program
-            // gets a hidden console of its own, from which it cannot write to the worker's.
-            start.CreateNoWindow = true;
-
-            // A new console has the system's code page, whereas Process would decode with that of the worker's.
-            start.StandardErrorEncoding = GetConsoleEncoding();
-            start.StandardOutputEncoding = start.RedirectStandardOutput ? start.StandardErrorEncoding : null;
-        }
-        else if (!SharesProcessGroup(usesTerminal))
-        {
-            return SessionStarter.Start(start, openInput);
+            return true;
         }
 
-        Process process = ProgramStarter.Start(start, openInput);
-        (int id, StreamReader errors) = (process.Id, process.StandardError);
-        StreamReader? redirected = start.RedirectStandardOutput ? process.StandardOutput : null;
-        var program = new RunningProgram(id, WaitAsync(process), errors, redirected);
-        if (OperatingSystem.IsWindows())
-        {
-            program._tree.Add(id);
-        }
-
-        return program;
+        await StopAsync(notice).ConfigureAwait(false);
+        return false;
     }
 
-    /// <summary>Delays the exit, so that a worker that then ends cannot kill the processes that the program left.</summary>
-    private static async Task<int> ReleaseAsync(Task<int> exit, params string[] targets)
+    /// <summary>Stops the process and its descendants, as <see cref="ProcessTree.Stop"/> does.</summary>
+    public Task StopAsync(Func<TimeSpan> notice) => OwnThread.Run(() => _tree.Stop(Exit.IsCompleted ? [] : [Id], notice));
+
+    /// <summary>On Unix, kills the descendants whose parent has exited. The process must have led a session.</summary>
+    public Task KillOrphansAsync() => OwnThread.Run(() =>
+    {
+        ProcessGroup.Kill(Id);
+
+        // A program such as timeout leaves the process group.
+        KillSentinel.Kill(_tag!, KillTimeout);
+    });
+
+    public void Dispose()
+    {
+        _tree.Release();
+        if (_tag is not null)
+        {
+            KillSentinel.Remove(_tag);
+        }
+    }
+
+    private async Task<int> WaitAsync(Process? process)
     {
         try
         {
-            return await exit;
+            if (process is null)
+            {
+                return await OwnThread.Run(() => SessionStarter.Wait(Id)).ConfigureAwait(false);
+            }
+
+            await process.WaitForExitAsync().ConfigureAwait(false);
+            return process.ExitCode;
         }
         finally
         {
-            Array.ForEach(targets, KillSentinel.Remove);
+            // The ID will be reused.
+            _tree.Guard([]);
+            process?.Dispose();
         }
     }
+}
 
-    private static async Task<int> WaitAsync(Process process)
-    {
-        using (process)
-        {
-            await process.WaitForExitAsync();
-            return process.ExitCode;
-        }
-    }
+/// <summary>Runs blocking calls on threads of their own, because blocked pool threads would delay a worker's heartbeats.</summary>
+internal static class OwnThread
+{
+    public static Task Run(Action action) =>
+        Task.Factory.StartNew(action, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    private void Stop(Func<TimeSpan> notice)
-    {
-        if (!OperatingSystem.IsWindows())
-        {
-            _tree.Add(pid);
-        }
-
-        _tree.Stop(notice);
-    }
-
-    [LibraryImport("kernel32")]
-    private static partial int GetOEMCP();
+    public static Task<T> Run<T>(Func<T> function) =>
+        Task.Factory.StartNew(function, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 }

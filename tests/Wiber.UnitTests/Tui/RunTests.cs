@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text.Json;
 using Wiber.Client;
@@ -14,6 +15,7 @@ using Wiber.Tui.Handlers;
 using Wiber.UnitTests.Api.Jobs;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;
+
 using static Wiber.UnitTests.Tui.StepProgram;
 
 namespace Wiber.UnitTests.Tui;
@@ -194,9 +196,9 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     [UnixFact("Windows has no Unix sessions")]
     public async Task A_program_in_its_own_session_is_killed_if_it_ignores_the_notification()
     {
-        using RunningProgram program = SessionStarter.Start(
-            new ProcessStartInfo("sh", ["-c", "trap '' TERM; kill -0 -$$ && cat >&2; sleep 60"]),
-            () => ProgramStarter.Fill("leads a group\n"u8.ToArray()));
+        using SafeHandle input = ProgramStarter.Fill("leads a group\n"u8.ToArray());
+        using var program = SupervisedProcess.StartInSession(
+            new ProcessStartInfo("sh", ["-c", "trap '' TERM; kill -0 -$$ && cat >&2; sleep 60"]), input);
         using StreamReader error = program.Error;
         Assert.Equal("leads a group", await error.ReadLineAsync());
 
@@ -474,7 +476,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         byte[] input = RandomNumberGenerator.GetBytes(length);
         var start = new ProcessStartInfo(Dotnet, [Steps, $"read-once|{Out}"]);
 
-        using Process program = ProgramStarter.Start(start, () => ProgramStarter.Fill(input));
+        using Process program = ProgramStarter.WithInput(() => ProgramStarter.Fill(input), () => Process.Start(start)!);
         await program.WaitForExitAsync();
 
         Assert.Equal(input, await File.ReadAllBytesAsync(Out));
