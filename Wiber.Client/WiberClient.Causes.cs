@@ -71,15 +71,16 @@ public sealed partial class WiberClient
     /// <exception cref="WiberApiException">
     /// A request was rejected or was not confirmed in time, or a job could not be retried, which does not stop the others.
     /// </exception>
-    public async Task<long> RetryFailedJobsAsync(
+    public Task<long> RetryFailedJobsAsync(
         string? queue, JobFilter filter, IProgress<long>? progress = null, Action<string>? warn = null,
         CancellationToken cancellationToken = default)
     {
-        FailedJobSet jobs = await FailedJobSet.CountAsync(this, queue, filter, cancellationToken).ConfigureAwait(false);
-        JobChange change = CreateChange(progress, warn);
-        long count = await change.RetryAsync(jobs.ListAsync(cancellationToken), cancellationToken).ConfigureAwait(false);
-        change.Warnings.ForEach(warning => warn?.Invoke(warning));
-        return change.FirstError is { } error ? throw Incomplete($"retried {count} of {jobs}; {error}") : count;
+        var change = new JobChange(this, JobAction.Retry)
+        {
+            Warn = warn,
+            FormatRetry = _ => $"{nameof(RetryFailedJobsAsync)} with only JobFilter.Run",
+        };
+        return ChangeFailedJobsAsync(change, queue, filter, progress, cancellationToken);
     }
 
     /// <summary>
@@ -92,14 +93,9 @@ public sealed partial class WiberClient
     /// <exception cref="WiberApiException">
     /// A request was rejected or was not confirmed in time, or a job could not be cancelled, which does not stop the others.
     /// </exception>
-    public async Task<long> CancelFailedJobsAsync(
-        string? queue, JobFilter filter, IProgress<long>? progress = null, CancellationToken cancellationToken = default)
-    {
-        FailedJobSet jobs = await FailedJobSet.CountAsync(this, queue, filter, cancellationToken).ConfigureAwait(false);
-        JobChange change = CreateChange(progress, warn: null);
-        long count = await change.CancelAsync(jobs.ListAsync(cancellationToken), cancellationToken).ConfigureAwait(false);
-        return change.FirstError is { } error ? throw Incomplete($"cancelled {count} of {jobs}; {error}") : count;
-    }
+    public Task<long> CancelFailedJobsAsync(
+        string? queue, JobFilter filter, IProgress<long>? progress = null, CancellationToken cancellationToken = default) =>
+        ChangeFailedJobsAsync(new JobChange(this, JobAction.Cancel), queue, filter, progress, cancellationToken);
 
     /// <summary>Continues a search until it has found enough jobs, has ended, or has sent its number of requests.</summary>
     internal async Task<JobPage> SearchJobPagesAsync(
@@ -128,18 +124,23 @@ public sealed partial class WiberClient
                 "asOf", filter.AsOf?.ToString(CultureInfo.InvariantCulture));
     }
 
-    /// <summary>The other jobs have changed despite the error.</summary>
-    private static WiberApiException Incomplete(string detail) => new("invalid_argument", null, detail) { MayBeStored = true };
-
-    private JobChange CreateChange(IProgress<long>? progress, Action<string>? warn) => new(this)
+    private async Task<long> ChangeFailedJobsAsync(
+        JobChange change, string? queue, JobFilter filter, IProgress<long>? progress, CancellationToken cancellationToken)
     {
-        FormatRetry = warn is null ? null : _ => $"{nameof(RetryFailedJobsAsync)} with only JobFilter.Run",
-        Progress = count =>
+        FailedJobSet jobs = await FailedJobSet.CountAsync(this, queue, filter, cancellationToken).ConfigureAwait(false);
+        await foreach (JobChangeResult[] _ in change.RunAsync(jobs.ListAsync(cancellationToken), cancellationToken).ConfigureAwait(false))
         {
-            progress?.Report(count);
-            return Task.CompletedTask;
-        },
-    };
+            progress?.Report(change.Count);
+        }
+
+        if (change.FirstError is { } error)
+        {
+            // The other jobs have changed despite the error.
+            throw new WiberApiException("invalid_argument", null, $"{change.Effect} {change.Count} of {jobs}; {error}") { MayBeStored = true };
+        }
+
+        return change.Count;
+    }
 
     private async Task<T> ReadAcrossQueuesAsync<T>(
         string route, string query, JsonTypeInfo<T> type, CancellationToken cancellationToken)

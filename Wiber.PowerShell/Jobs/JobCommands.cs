@@ -1,5 +1,4 @@
 using System.Management.Automation;
-using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Text;
@@ -32,22 +31,9 @@ namespace Wiber.PowerShell.Jobs;
 [Cmdlet(VerbsLifecycle.Stop, "WiberJob", SupportsShouldProcess = true, DefaultParameterSetName = ByPosition)]
 [OutputType(typeof(WiberJob))]
 [Alias("Remove-WiberJob")]
-public sealed class StopWiberJobCommand : RunCommand
+public sealed class StopWiberJobCommand : JobChangeCommand
 {
-    /// <summary>Returns the jobs with their new states.</summary>
-    [Parameter]
-    public SwitchParameter PassThru { get; set; }
-
-    internal override string Operation => "Cancel";
-
-    internal override bool ReturnsJobs => PassThru;
-
-    internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(
-        ClusterConnection connection, JobControl control, JobRange[] jobs, CancellationToken token) =>
-        control.CancelAsync(jobs, token);
-
-    private protected override void ProcessRun(ClusterConnection connection) =>
-        ChangeRun(connection, (jobs, token) => jobs.ListToCancelAsync(token));
+    private protected override JobAction Action => JobAction.Cancel;
 }
 
 /// <summary>Runs retrying, postponed, delayed or dead jobs of a queue now.</summary>
@@ -65,49 +51,9 @@ public sealed class StopWiberJobCommand : RunCommand
 /// </example>
 [Cmdlet(VerbsLifecycle.Restart, "WiberJob", SupportsShouldProcess = true, DefaultParameterSetName = ByPosition)]
 [OutputType(typeof(WiberJob))]
-public sealed class RestartWiberJobCommand : RunCommand
+public sealed class RestartWiberJobCommand : JobChangeCommand
 {
-    private readonly Dictionary<ClusterConnection, RetryOrder> _orders = [];
-
-    /// <summary>Returns the jobs with their new states.</summary>
-    [Parameter]
-    public SwitchParameter PassThru { get; set; }
-
-    internal override string Operation => "Retry";
-
-    internal override bool ReturnsJobs => PassThru;
-
-    internal override async Task<IReadOnlyList<QueueJob>> ApplyAsync(
-        ClusterConnection connection, JobControl control, JobRange[] jobs, CancellationToken token)
-    {
-        // A piped job may have been exported, so only its current state shows whether it is a follow-up.
-        _orders.TryAdd(connection, new RetryOrder());
-        return _orders[connection].DeferFollowUps(await control.ReadAsync(jobs, token).ConfigureAwait(false)) is [_, ..] others
-            ? await control.RetryAsync(others, token).ConfigureAwait(false)
-            : [];
-    }
-
-    internal override void End()
-    {
-        base.End();
-        foreach ((ClusterConnection connection, RetryOrder order) in _orders)
-        {
-            foreach (string warning in Run is not null ? [] : Await(token => order.FindWarningsAsync(
-                connection.Client, run => $"Restart-WiberJob -Run {ShellQuote.PowerShell(run)}", token)))
-            {
-                Advise(warning);
-            }
-
-            foreach (QueueJob[] jobs in order.ListFollowUps())
-            {
-                JobControl control = CreateControl(connection, jobs[0].Queue);
-                Guard(control.Queue, () => WriteResults(connection, control, Await(token => control.RetryAsync(jobs, token))));
-            }
-        }
-    }
-
-    private protected override void ProcessRun(ClusterConnection connection) =>
-        ChangeRun(connection, (jobs, token) => jobs.ListToRetryAsync(token));
+    private protected override JobAction Action => JobAction.Retry;
 }
 
 /// <summary>Waits until jobs of a queue have ended, and returns them.</summary>
@@ -177,10 +123,6 @@ public sealed class WaitWiberJobCommand : RunCommand
         }
     }
 
-    internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(
-        ClusterConnection connection, JobControl control, JobRange[] jobs, CancellationToken token) =>
-        control.WaitAsync(jobs, (TimeSpan?)Timeout, token);
-
     private protected override void ProcessRun(ClusterConnection connection) =>
         WriteRun(Await(token => CreateWatch(connection).WaitAsync(Run!, (TimeSpan?)Timeout, token)));
 
@@ -188,7 +130,8 @@ public sealed class WaitWiberJobCommand : RunCommand
     {
         if (!WholeRun)
         {
-            base.Apply(connection, control, jobs);
+            IReadOnlyList<QueueJob> ended = Await(token => control.WaitAsync(jobs, (TimeSpan?)Timeout, token));
+            WriteObject(WiberJob.List(ended, connection.ConfigOrAddresses), enumerateCollection: true);
             return;
         }
 
@@ -293,12 +236,7 @@ public abstract class JobCommand : ClusterCommand
     /// <summary>The action to confirm, or null if the cmdlet changes nothing.</summary>
     internal virtual string? Operation => null;
 
-    internal virtual bool ReturnsJobs => true;
-
     internal virtual bool RequiresKeyMatch => false;
-
-    internal abstract Task<IReadOnlyList<QueueJob>> ApplyAsync(
-        ClusterConnection connection, JobControl control, JobRange[] jobs, CancellationToken token);
 
     internal override void ProcessInput()
     {
@@ -382,46 +320,7 @@ public abstract class JobCommand : ClusterCommand
         RequireMatch(connection, id, count);
     }
 
-    private protected virtual void Apply(ClusterConnection connection, JobControl control, JobRange[] jobs)
-    {
-        // A wait has one timeout for all jobs, and shows its own progress.
-        int pageSize = Operation is null ? jobs.Length : WiberClient.JobsPerRequest;
-        for (int done = 0; done < jobs.Length; done += pageSize)
-        {
-            if (done > 0)
-            {
-                Progress($"{Operation} jobs", $"{done} of {jobs.Length}", (int)(100L * done / jobs.Length));
-            }
-
-            JobRange[] page = jobs[done..Math.Min(done + pageSize, jobs.Length)];
-            WriteResults(connection, control, Await(token => ApplyAsync(connection, control, page, token)));
-        }
-    }
-
-    private protected void WriteResults(ClusterConnection connection, JobControl control, IReadOnlyList<QueueJob> states)
-    {
-        foreach ((QueueJob state, WiberJob job) in states.Zip(WiberJob.List(states, connection.ConfigOrAddresses)))
-        {
-            if (ParameterSetName == nameof(RunCommand.Run) && state.Status == JobStatus.Done && control.Errors.ContainsKey(state))
-            {
-                // The job has succeeded since it was listed.
-                continue;
-            }
-
-            if (control.Errors.TryGetValue(state, out string? error))
-            {
-                string remedy = state.WaitsFor is { } run
-                    ? $"To see the jobs that it waits for, run: Get-WiberJob -Run {ShellQuote.PowerShell(run)}"
-                    : "Select the jobs with Get-WiberJob -State, and pipe them in.";
-                var failure = new Failure("JobEnded", ErrorCategory.InvalidOperation, remedy, EndsPipeline: false);
-                Tell(new CommandException(failure, error), failure, job);
-            }
-            else if (ReturnsJobs)
-            {
-                WriteObject(job);
-            }
-        }
-    }
+    private protected abstract void Apply(ClusterConnection connection, JobControl control, JobRange[] jobs);
 
     /// <summary>Handles a call without a position, whose only argument may name a job instead of a queue.</summary>
     private void ProcessName(ClusterConnection connection)

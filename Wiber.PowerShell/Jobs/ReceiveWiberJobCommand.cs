@@ -84,15 +84,11 @@ public sealed class ReceiveWiberJobCommand : JobCommand
         }
     }
 
-    internal override Task<IReadOnlyList<QueueJob>> ApplyAsync(
-        ClusterConnection connection, JobControl control, JobRange[] jobs, CancellationToken token) =>
-        control.ReadAsync(jobs, token);
-
     private protected override void Apply(ClusterConnection connection, JobControl control, JobRange[] jobs)
     {
         IReadOnlyList<QueueJob>? states = Follow ? ShowLines(connection, control.Queue, jobs)
             : Wait ? null
-            : Await(token => ApplyAsync(connection, control, jobs, token));
+            : Await(token => control.ReadAsync(jobs, token));
         foreach ((QueueJob job, JobOutput? output) in Enumerate(
             token =>
                 states is null ? control.ReceiveAsync(jobs, (TimeSpan?)Timeout, token) : control.AddOutputsAsync(states, token)))

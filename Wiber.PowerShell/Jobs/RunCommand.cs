@@ -1,9 +1,6 @@
 using System.Management.Automation;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Consuming.Queues;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
-using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Jobs;
@@ -23,14 +20,7 @@ public abstract class RunCommand : JobCommand
 
     internal override void ProcessInput()
     {
-        if (Piped?.Current?.BaseObject is WiberJobCause cause && Operation is not null)
-        {
-            ChangeCause(ParameterSetName == ByPosition && Queue == cause.Queue ? cause : throw CommandException.InvalidArgument(
-                "a piped cause selects its own jobs, so it cannot be combined with a queue, -Id, -Key or -Run",
-                "Apply the conditions in Get-WiberJob -ByError.",
-                cause));
-        }
-        else if (Run is null)
+        if (Run is null)
         {
             base.ProcessInput();
         }
@@ -42,61 +32,4 @@ public abstract class RunCommand : JobCommand
     }
 
     private protected abstract void ProcessRun(ClusterConnection connection);
-
-    /// <summary>Changes each page of jobs before it reads the next.</summary>
-    private protected void ChangeRun(
-        ClusterConnection connection, Func<RunJobs, CancellationToken, IAsyncEnumerable<IReadOnlyList<QueueJob>>> list)
-    {
-        if (!ShouldProcess($"the jobs of run {Run}, cluster of {connection.ConfigOrAddresses}", Operation!))
-        {
-            return;
-        }
-
-        long count = 0;
-        var run = new RunJobs(connection.Client, new JobFilter { Run = Run });
-        foreach (IReadOnlyList<QueueJob> jobs in Enumerate(token => list(run, token)))
-        {
-            Progress($"{Operation} jobs", $"{count} so far");
-            Apply(connection, CreateControl(connection, jobs[0].Queue), [.. jobs.Select(job => job.ToRange())]);
-            count += jobs.Count;
-        }
-
-        if (count == 0)
-        {
-            if (Await(run.FindMissingAsync) is { } missing)
-            {
-                throw missing;
-            }
-
-            WriteWarning($"Run {Run} has no job to {Operation!.ToLowerInvariant()}.");
-        }
-    }
-
-    private void ChangeCause(WiberJobCause cause)
-    {
-        ClusterConnection connection = ConnectToLeader();
-        string jobs = cause.Jobs == 1 ? "1 job" : $"{cause.Jobs} jobs";
-        if (!ShouldProcess(
-            $"{jobs} of queue {cause.Queue} ({cause.Text}), cluster of {connection.ConfigOrAddresses}", Operation!))
-        {
-            return;
-        }
-
-        (long count, long unchanged) = (0, 0);
-        foreach (IReadOnlyList<QueueJob> page in
-            Enumerate(token => connection.Client.ListJobsAsync(cause.Queue, cause.Filter, long.MaxValue, token)).Where(
-                page => page.Count > 0))
-        {
-            Progress($"{Operation} jobs", $"{count} of {cause.Jobs}", (int)Math.Min(100, 100 * count / cause.Jobs));
-            JobControl control = CreateControl(connection, cause.Queue);
-            Apply(connection, control, [.. page.Select(job => job.ToRange())]);
-            (count, unchanged) = (count + page.Count, unchanged + control.Errors.Count);
-        }
-
-        Say($"{(this is StopWiberJobCommand ? "Cancelled" : "Retried")} {count - unchanged} of {jobs} in queue {cause.Queue}: {cause.Text}");
-        if (count < cause.Jobs)
-        {
-            WriteWarning($"{cause.Jobs - count} of the {jobs} changed after they were counted, and were skipped.");
-        }
-    }
 }

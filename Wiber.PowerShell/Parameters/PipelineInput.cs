@@ -55,7 +55,7 @@ internal sealed class PipelineInput
         }
 
         if (_selector is null || Current is not { } input
-            || (input.BaseObject is WiberJobCause && _cmdlet is JobCommand { Operation: not null }))
+            || (input.BaseObject is WiberJobCause && _cmdlet is JobChangeCommand))
         {
             return;
         }

@@ -12,10 +12,6 @@ internal static class JobChangeVerbs
 {
     private const int ErrorsMax = 100;
 
-    private delegate Task<IReadOnlyList<QueueJob>> Change(JobControl control, IReadOnlyList<QueueJob> jobs);
-
-    private delegate IAsyncEnumerable<IReadOnlyList<QueueJob>> ListJobs(Action<string> warn);
-
     public static Verb CreateCancel() => new("cancel", "Cancel jobs, even while they run.", """
         A running job is cancelling until its worker has stopped it. Other queues and groups still receive its message. The
         command also discards dead jobs. It fails if a job that you specify by JOB or --id is done or expired.
@@ -40,39 +36,17 @@ internal static class JobChangeVerbs
           wiber jobs retry --run nightly
         """);
 
-    public static async Task<int> CancelAsync(CommandContext context, WiberClient client, string? queue, JobSelection selection)
-    {
-        FailedJobSet? counted = await ConfirmAsync(context, client, queue, selection, "Cancel");
-        return await RunAsync(
-            context, client, queue, selection, "cancelled", counted?.Count,
-            _ => counted?.ListAsync(context.CancellationToken) ?? (queue is null
-                ? new RunJobs(client, selection.ReadFilter(context.Arguments)).ListToCancelAsync(context.CancellationToken)
-                : selection.ReadAsync(client, context, queue)),
-            (control, jobs) => control.CancelAsync([.. jobs.Select(job => job.ToRange())], context.CancellationToken));
-    }
+    public static Task<int> CancelAsync(CommandContext context, WiberClient client, string? queue, JobSelection selection) =>
+        RunAsync(context, client, queue, selection, JobAction.Cancel);
 
-    public static async Task<int> RetryAsync(CommandContext context, WiberClient client, string? queue, JobSelection selection)
-    {
-        FailedJobSet? counted = await ConfirmAsync(context, client, queue, selection, "Retry");
-        return await RunAsync(
-            context, client, queue, selection, "retried", counted?.Count,
-            warn => queue is null && counted is null
-                ? new RunJobs(client, selection.ReadFilter(context.Arguments)).ListToRetryAsync(context.CancellationToken)
-                : RetryOrder.ApplyAsync(
-                    client, counted?.ListAsync(context.CancellationToken) ?? selection.ReadAsync(client, context, queue),
-                        FormatRetry,
-                    warning => warn($"warning: {warning}"), context.CancellationToken),
-            (control, jobs) => control.RetryAsync(jobs, context.CancellationToken));
-    }
-
-    /// <summary>Returns the command that retries a whole run.</summary>
-    public static string FormatRetry(string run) => $"wiber jobs retry --run {ShellQuote.Sh(run)}";
+    public static Task<int> RetryAsync(CommandContext context, WiberClient client, string? queue, JobSelection selection) =>
+        RunAsync(context, client, queue, selection, JobAction.Retry);
 
     /// <summary>
     /// Counts the jobs that an error or a cause selects, and states the number. Returns null for any other selection.
     /// </summary>
     private static async Task<FailedJobSet?> ConfirmAsync(
-        CommandContext context, WiberClient client, string? queue, JobSelection selection, string action)
+        CommandContext context, WiberClient client, string? queue, JobSelection selection, JobAction action)
     {
         if (selection.ReadFilter(context.Arguments) is not { SelectsFailures: true } filter)
         {
@@ -94,9 +68,12 @@ internal static class JobChangeVerbs
     }
 
     private static async Task<int> RunAsync(
-        CommandContext context, WiberClient client, string? queue, JobSelection selection,
-        string effect, long? total, ListJobs list, Change change)
+        CommandContext context, WiberClient client, string? queue, JobSelection selection, JobAction action)
     {
+        CancellationToken token = context.CancellationToken;
+        FailedJobSet? counted = await ConfirmAsync(context, client, queue, selection, action);
+        var change = new JobChange(client, action);
+        (string effect, long? total) = (change.Effect, counted?.Count);
         var printer = new JobPrinter(context, needsQueue: queue is null) { TerminalRowsMax = JobsVerb.TableRows };
         (ErrorList errors, ErrorList finished) = (new(), new());
         long matchCount = 0;
@@ -106,17 +83,19 @@ internal static class JobChangeVerbs
         try
         {
             using var progress = new ProgressLine(context.Streams) { IsHidden = printer.IsVisible };
-            await foreach (IReadOnlyList<QueueJob> page in list(progress.Warn))
+            change.Warn = warning => progress.Warn($"warning: {warning}");
+            IAsyncEnumerable<JobChangeResult[]> pages = queue is null && counted is null
+                ? change.RunAsync(new RunJobs(client, selection.ReadFilter(context.Arguments)), token)
+                : change.RunAsync(counted?.ListAsync(token) ?? selection.ReadAsync(client, context, queue), token);
+            await foreach (JobChangeResult[] page in pages)
             {
-                var control = new JobControl(client, page[0].Queue, _ => { });
-                matchCount += page.Count;
-                IReadOnlyList<QueueJob> states = await change(control, page);
-                printer.Add(states.Where(job => !control.Errors.ContainsKey(job)));
-                foreach ((QueueJob job, string error) in control.Errors)
+                matchCount += page.Length;
+                printer.Add(page.Where(result => result.Error is null).Select(result => result.Job));
+                foreach ((QueueJob job, string? error) in page.Where(result => result.Error is not null))
                 {
                     // A key or state can also match jobs that have finished meanwhile, or long ago.
                     (job.CanCancel || job.Status == JobStatus.Unknown || selection.IsExact(context.Arguments, queue) ? errors : finished)
-                        .Add(error);
+                        .Add(error!);
                 }
 
                 progress.Show(new ProgressReport(

@@ -111,48 +111,34 @@ public sealed class JobStarter : IJobStarter
 
     /// <inheritdoc/>
     public Task<int> CancelAsync(string queue, string id, bool wholeRun = false, CancellationToken cancellationToken = default) =>
-        ChangeAsync(
-            queue,
-            id,
-            wholeRun ? run => run.ListToCancelAsync(cancellationToken) : null,
-            job => job.CanCancel && job.Status != JobStatus.Cancelling,
-            (control, jobs) => control.CancelAsync([.. jobs.Select(job => job.ToRange())], cancellationToken),
-            cancellationToken);
+        ChangeAsync(JobAction.Cancel, queue, id, wholeRun, cancellationToken);
 
     /// <inheritdoc/>
     public Task<int> RetryAsync(string queue, string id, bool wholeRun = false, CancellationToken cancellationToken = default) =>
-        ChangeAsync(
-            queue,
-            id,
-            wholeRun ? run => run.ListToRetryAsync(cancellationToken) : null,
-            job => job is { Status: JobStatus.Dead or JobStatus.Retrying } or { Status: JobStatus.Postponed, WaitsFor: null },
-            (control, jobs) => control.RetryAsync(jobs, cancellationToken),
-            cancellationToken);
+        ChangeAsync(JobAction.Retry, queue, id, wholeRun, cancellationToken);
 
-    /// <summary>Changes a job or the listed jobs of its run, and counts the confirmed changes.</summary>
-    private async Task<int> ChangeAsync(
-        string queue,
-        string id,
-        Func<RunJobs, IAsyncEnumerable<IReadOnlyList<QueueJob>>>? listRun,
-        Func<QueueJob, bool> canChange,
-        Func<JobControl, IReadOnlyList<QueueJob>, Task> change,
-        CancellationToken cancellationToken)
+    /// <summary>Changes a job or the jobs of its run, and counts the confirmed changes.</summary>
+    private async Task<int> ChangeAsync(JobAction action, string queue, string id, bool wholeRun, CancellationToken cancellationToken)
     {
         // This also rejects an unknown queue.
         QueueJob? job = await GetJobAsync(queue, id, cancellationToken).ConfigureAwait(false);
-        if (listRun is null)
+        bool canChange = action == JobAction.Cancel
+            ? job is { CanCancel: true, Status: not JobStatus.Cancelling }
+            : job is { Status: JobStatus.Dead or JobStatus.Retrying } or { Status: JobStatus.Postponed, WaitsFor: null };
+        var change = new JobChange(_client, action);
+        if (!wholeRun)
         {
-            return job is not null && canChange(job) ? await ApplyAsync([job]).ConfigureAwait(false) : 0;
+            JobChangeResult? result = canChange ? await change.RunAsync(job!, cancellationToken).ConfigureAwait(false) : null;
+            return result is { Error: null } ? 1 : 0;
         }
 
         // A run can outlast the retention of its first job.
         var run = new RunJobs(_client, new JobFilter { Run = ParentJob.NameOf(queue, id) });
-        int count = 0;
         try
         {
-            await foreach (IReadOnlyList<QueueJob> jobs in listRun(run).ConfigureAwait(false))
+            await foreach (JobChangeResult[] _ in change.RunAsync(run, cancellationToken).ConfigureAwait(false))
             {
-                count += await ApplyAsync(jobs).ConfigureAwait(false);
+                // Only the count matters.
             }
         }
         catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownJob && job is null && run.Summary is null)
@@ -160,16 +146,7 @@ public sealed class JobStarter : IJobStarter
             return 0;
         }
 
-        return count;
-
-        async Task<int> ApplyAsync(IReadOnlyList<QueueJob> jobs)
-        {
-            var control = new JobControl(_client, jobs[0].Queue, _ => { });
-            await change(control, jobs).ConfigureAwait(false);
-
-            // A retried follow-up waits for its run again, which is an error only for one that was waiting already.
-            return jobs.Count - control.Errors.Keys.Count(each => each.WaitsFor is null);
-        }
+        return (int)change.Count;
     }
 
     private Task<IReadOnlyList<JobHandle>> StartInRunAsync<T>(

@@ -7,7 +7,7 @@ using Wiber.Client.Transport;
 
 namespace Wiber.Client.Consuming.Queues;
 
-/// <summary>Cancels, retries and awaits jobs for the CLI and the module, and verifies the effect on each job.</summary>
+/// <summary>Reads and awaits jobs for the CLI and the module.</summary>
 /// <param name="client">The client.</param>
 /// <param name="queue">The queue name.</param>
 /// <param name="progress">Receives the progress of a wait, or of reading many jobs.</param>
@@ -33,9 +33,6 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     /// <inheritdoc cref="JobStatusReader.KeepsOutput"/>
     public bool KeepsOutput { get; init; } = true;
 
-    /// <summary>Why the last cancellation or retry left a job unchanged, for each such job.</summary>
-    public Dictionary<QueueJob, string> Errors { get; } = [];
-
     public static string PositionOf(QueueJob job) => $"{job.Topic}[{job.Partition}]@{job.Offset}";
 
     /// <summary>Returns <see cref="JobNames.Of(QueueJob)"/> for a message, with control characters escaped.</summary>
@@ -58,52 +55,6 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
         {
             ReportListed(states.Count);
             states.AddRange(await client.SendJobsAsync(queue, "status", page, cancellationToken).ConfigureAwait(false));
-        }
-
-        return states;
-    }
-
-    public async Task<IReadOnlyList<QueueJob>> CancelAsync(IReadOnlyList<JobRange> jobs, CancellationToken cancellationToken)
-    {
-        Errors.Clear();
-        IReadOnlyList<QueueJob> states = await client.CancelJobsAsync(queue, jobs, cancellationToken).ConfigureAwait(false);
-        foreach (QueueJob job in states.Where(each => each.Status is not (JobStatus.Cancelled or JobStatus.Cancelling)))
-        {
-            Errors[job] = $"cannot cancel job {NameOf(job)}, because "
-                + (job.Status == JobStatus.Waiting ? "it waits for an open transaction" : $"its state is {job.State}");
-        }
-
-        return states;
-    }
-
-    public async Task<IReadOnlyList<QueueJob>> RetryAsync(IReadOnlyList<JobRange> jobs, CancellationToken cancellationToken) =>
-        await RetryAsync(await ReadAsync(jobs, cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
-
-    /// <summary>Retries jobs whose states were just read.</summary>
-    public async Task<IReadOnlyList<QueueJob>> RetryAsync(IReadOnlyList<QueueJob> jobs, CancellationToken cancellationToken)
-    {
-        Errors.Clear();
-        IReadOnlyList<QueueJob> states =
-            await client.RetryJobsAsync(queue, jobs.Select(job => job.ToRange()), cancellationToken).ConfigureAwait(false);
-        foreach ((QueueJob before, QueueJob job) in jobs.Zip(states))
-        {
-            // A retried job can have ended again, so its state alone does not show the effect. A copy has a new offset instead of the time.
-            bool isUnchanged = before.HasEnded && job.HasEnded && job.ChangedAt == before.ChangedAt && job.Offset == before.Offset;
-            if (job.WaitsFor is { } run)
-            {
-                Errors[job] = $"cannot run job {NameOf(job)} early, because it waits for run {run}";
-            }
-            else if (job is { Topic: PlannedDelivery.WaitingTopic, Status: JobStatus.Postponed })
-            {
-                Errors[job] = $"cannot retry job {NameOf(job)}, because another job has its ID, the topic rejects it, "
-                    + "or not all nodes are upgraded yet; cancel it, and start it again without a delay";
-            }
-            else if (isUnchanged || job.Status is JobStatus.Cancelling or JobStatus.Cancelled)
-            {
-                Errors[job] = $"cannot retry job {NameOf(job)}, because "
-                    + (job.Status == JobStatus.Dead ? "its dead letter was removed" : $"its state is {job.State}")
-                    + "; publish it again with a new ID";
-            }
         }
 
         return states;

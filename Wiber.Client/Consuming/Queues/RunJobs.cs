@@ -47,31 +47,22 @@ internal sealed class RunJobs(WiberClient client, JobFilter filter)
     public IAsyncEnumerable<IReadOnlyList<QueueJob>> ListAsync(long max, CancellationToken cancellationToken) =>
         ListAsync(filter.State, max, cancellationToken);
 
-    /// <summary>
-    /// Lists the jobs to retry: by default, those that have failed. Each list has the jobs of one queue, and the lists
-    /// are in the order of <see cref="RetryOrder"/>.
-    /// </summary>
+    /// <summary>Lists the jobs to retry: by default, those that have failed. Each list has the jobs of one queue.</summary>
     public async IAsyncEnumerable<IReadOnlyList<QueueJob>> ListToRetryAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         // In the other order, a dead job that fails again would be retried twice.
         string[] states = filter.State is { } only ? [only] : [JobStatus.Retrying.ToName(), JobStatus.Dead.ToName()];
-        var order = new RetryOrder();
         foreach (string state in states)
         {
             await foreach (IReadOnlyList<QueueJob> page in
                 ListAsync(state, long.MaxValue, cancellationToken).ConfigureAwait(false))
             {
-                foreach (QueueJob[] jobs in SplitByQueue(order.DeferFollowUps(page)))
+                foreach (QueueJob[] jobs in SplitByQueue(page))
                 {
                     yield return jobs;
                 }
             }
-        }
-
-        foreach (QueueJob[] jobs in order.ListFollowUps())
-        {
-            yield return jobs;
         }
     }
 

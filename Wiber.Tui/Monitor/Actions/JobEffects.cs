@@ -110,20 +110,22 @@ internal static class JobEffects
     public static async Task<string> SteerAsync(
         WiberClient client, Effect.SteerCause steer, Func<MonitorEvent, Task> tell, CancellationToken cancellationToken)
     {
-        (bool cancels, long total) = (steer.Command == MonitorCommand.CancelJob, steer.Cause.Count);
-        string Describe(long count) => $"{(cancels ? "cancelled" : "retried")} {count} of {total} jobs";
+        List<string> warnings = [];
+        JobChange change = CreateChange(client, steer.Command, warnings);
+        long total = steer.Cause.Count;
+        string Describe() => $"{change.Effect} {change.Count} of {total} jobs";
 
-        var change = new JobChange(client)
+        var pages = client.ListJobsAsync(steer.Cause.Queue, steer.Filter, long.MaxValue, cancellationToken);
+        await foreach (JobChangeResult[] _ in change.RunAsync(pages, cancellationToken))
         {
-            FormatRetry = JobChangeVerbs.FormatRetry,
-            Progress = count => count < total ? tell(new MonitorEvent.Told(Describe(count), Tone.Plain)) : Task.CompletedTask,
-        };
-        var pages =
-            client.ListJobsAsync(steer.Cause.Queue, steer.Filter, long.MaxValue, cancellationToken).Where(page => page.Count > 0);
-        long changed =
-            await (cancels ? change.CancelAsync(pages, cancellationToken) : change.RetryAsync(pages, cancellationToken));
-        string result = string.Join("; ", change.Warnings.Prepend(Describe(changed)));
-        return changed >= total ? result : throw new WiberApiException(
+            if (change.Count < total)
+            {
+                await tell(new MonitorEvent.Told(Describe(), Tone.Plain));
+            }
+        }
+
+        string result = string.Join("; ", warnings.Prepend(Describe()));
+        return change.Count >= total ? result : throw new WiberApiException(
             "invalid_argument", null, $"{result}; {change.FirstError ?? "the others changed after they were counted"}");
     }
 
@@ -131,15 +133,9 @@ internal static class JobEffects
     /// <exception cref="WiberApiException">The request failed, or had no effect.</exception>
     public static async Task<string> SteerAsync(WiberClient client, Effect.SteerJob steer, CancellationToken cancellationToken)
     {
-        var order = new RetryOrder();
-        order.DeferFollowUps(steer.Command == MonitorCommand.CancelJob ? [] : [steer.Job]);
-        IReadOnlyList<string> warnings = await order.FindWarningsAsync(client, JobChangeVerbs.FormatRetry, cancellationToken);
-        var control = new JobControl(client, steer.Job.Queue, _ => { });
-        IReadOnlyList<QueueJob> result = await (steer.Command == MonitorCommand.CancelJob
-            ? control.CancelAsync([steer.Job.ToRange()], cancellationToken)
-            : control.RetryAsync([steer.Job.ToRange()], cancellationToken));
-        QueueJob job = result[0];
-        if (control.Errors.TryGetValue(job, out string? error))
+        List<string> warnings = [];
+        (QueueJob job, string? error) = await CreateChange(client, steer.Command, warnings).RunAsync(steer.Job, cancellationToken);
+        if (error is not null)
         {
             throw new WiberApiException("invalid_argument", null, error);
         }
@@ -147,4 +143,7 @@ internal static class JobEffects
         string moved = JobNames.Of(job) == JobNames.Of(steer.Job) ? "" : $" as {JobsPage.NameOf(job)}";
         return string.Join("; ", warnings.Prepend($"{JobsPage.NameOf(steer.Job)} is {ActionText.Line(job.State)}{moved}"));
     }
+
+    private static JobChange CreateChange(WiberClient client, MonitorCommand command, List<string> warnings) =>
+        new(client, command == MonitorCommand.CancelJob ? JobAction.Cancel : JobAction.Retry) { Warn = warnings.Add };
 }

@@ -19,10 +19,10 @@ internal sealed class JobChangeEndpoint(GatewayContext gateway)
     public async Task HandleAsync(HttpContext context)
     {
         CancellationToken token = context.RequestAborted;
-        bool cancels = context.Request.RouteValues["action"] switch
+        JobAction action = context.Request.RouteValues["action"] switch
         {
-            "cancel" => true,
-            "retry" => false,
+            "cancel" => JobAction.Cancel,
+            "retry" => JobAction.Retry,
             _ => throw new ProblemException(GatewayProblem.Invalid("the action must be retry or cancel")),
         };
         ChosenJobs chosen = await JsonAnswer.ReadAsync(context, GatewayJsonContext.Default.ChosenJobs, BodyBytesMax);
@@ -31,16 +31,16 @@ internal sealed class JobChangeEndpoint(GatewayContext gateway)
             : JobsEndpoint.ReadFilter(context.Request.Query) is { AsOf: not null } filter
                 ? (await FailedJobSet.CountAsync(gateway.Client, context.Request.Query["queue"], filter, token)).ListAsync(token)
                 : throw new ProblemException(GatewayProblem.Invalid("specify the jobs, or asOf from their count"));
-        long changed = 0;
-        var change = new JobChange(gateway.Client)
-        {
-            FormatRetry = _ => "Retry all on the run's page",
-            Progress = count => WriteAsync(context, new JobChangeLine(changed = count)),
-        };
+        List<string> warnings = [];
+        var change = new JobChange(gateway.Client, action) { Warn = warnings.Add, FormatRetry = _ => "Retry all on the run's page" };
         string? error;
         try
         {
-            await (cancels ? change.CancelAsync(pages, token) : change.RetryAsync(pages, token));
+            await foreach (JobChangeResult[] _ in change.RunAsync(pages, token))
+            {
+                await WriteAsync(context, new JobChangeLine(change.Count));
+            }
+
             error = change.FirstError;
         }
         catch (WiberApiException failure) when (context.Response.HasStarted)
@@ -48,7 +48,7 @@ internal sealed class JobChangeEndpoint(GatewayContext gateway)
             error = failure.Detail;
         }
 
-        await WriteAsync(context, new JobChangeLine(changed, IsLast: true, error, change.Warnings));
+        await WriteAsync(context, new JobChangeLine(change.Count, IsLast: true, error, warnings));
     }
 
     private static async Task WriteAsync(HttpContext context, JobChangeLine line)

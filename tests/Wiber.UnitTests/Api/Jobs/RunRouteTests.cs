@@ -101,13 +101,15 @@ public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>
             await _admin.RunNextAsync(queue, fails: true);
         }
 
-        await foreach (IReadOnlyList<QueueJob> jobs in new RunJobs(_admin.Client, new() { Run = $"{split}/night" }).ListToRetryAsync(default))
+        var change = new JobChange(_admin.Client, JobAction.Retry);
+        await foreach (JobChangeResult[] page in change.RunAsync(new RunJobs(_admin.Client, new() { Run = $"{split}/night" }), default))
         {
-            var control = new JobControl(_admin.Client, jobs[0].Queue, _ => { });
-            QueueJob retried = Assert.Single(await control.RetryAsync(jobs, default));
-            Assert.Equal((retried.Queue == summary ? "postponed" : "waiting", 0), (retried.State, control.Errors.Count));
+            (QueueJob retried, string? error) = Assert.Single(page);
+            Assert.Equal(retried.Queue == summary ? "postponed" : "waiting", retried.State);
+            Assert.Null(error);
         }
 
+        Assert.Equal(3, change.Count);
         await _admin.RunNextAsync(rows);
         await _admin.RunNextAsync(summary);
         LeaseResponse total = await _admin.LeaseAsync(summary);

@@ -122,12 +122,12 @@ public sealed class DelayedJobTests(SingleNode node) : IClassFixture<SingleNode>
             .. (await _client.PublishAsync(_queue, [Tomorrow, Tomorrow with { Id = "taken" }]))
                 .Select(sent => new JobHandle(_client, _queue, sent)),
         ];
-        var control = new JobControl(_client, _queue, _ => { });
+        var change = new JobChange(_client, JobAction.Retry);
 
-        await control.RetryAsync([.. jobs.Select(job => job.ToRange())], _deadline.Token);
+        JobChangeResult[] results = await change.ApplyAsync(_queue, [.. jobs.Select(job => job.ToRange())], _deadline.Token);
 
         Assert.True(await jobs[0].GetAsync() is { State: "waiting", ChangedBy: not null } job && job.Id == jobs[0].Published.Id);
-        Assert.Equal("taken", Assert.Single(control.Errors).Key.Id);
+        Assert.Equal("taken", Assert.Single(results, result => result.Error is not null).Job.Id);
         Assert.Equal(("cancelled", "postponed"), ((await jobs[1].CancelAsync()).State, (await other.GetAsync()).State));
     }
 
