@@ -21,7 +21,7 @@ internal static class JsonBody
         try
         {
             var reader = new Utf8JsonReader(body);
-            T? value = JsonSerializer.Deserialize(ref reader, type);
+            T? value = JsonSerializer.Deserialize(ref reader, DurationFields.AddTo(type));
 
             // This throws if data follows the document.
             reader.Read();
@@ -73,6 +73,11 @@ internal static class JsonBody
             if (!known.TryGetValue(field.Name, out JsonPropertyInfo? property) && isStrict)
             {
                 return $"{NameOf(inner)} is unknown (supported fields: {string.Join(", ", known.Keys)})";
+            }
+
+            if (inner == failedPath && DurationFields.IsDuration(field.Name))
+            {
+                return $"{NameOf(inner)} must be {DurationFields.Expected}";
             }
 
             if (property is not null

@@ -2,11 +2,14 @@ using System.Globalization;
 
 namespace Wiber.Client.Text;
 
-/// <summary>Parses and formats durations, sizes and rates, such as <c>7d</c>, <c>512K</c> and <c>10mbit</c>.</summary>
+/// <summary>Parses and formats durations, sizes and rates, such as <c>1h30m</c>, <c>512K</c> and <c>10mbit</c>.</summary>
 internal static class Quantity
 {
     private static readonly (string Unit, long Value)[] Times =
         [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000)];
+
+    /// <summary>Weeks are accepted, but written as days.</summary>
+    private static readonly (string Unit, long Value)[] ParsedTimes = [.. Times, ("w", 604_800_000)];
 
     private static readonly (string Unit, long Value)[] Sizes =
         [("", 1), ("K", 1L << 10), ("M", 1L << 20), ("G", 1L << 30), ("T", 1L << 40)];
@@ -40,12 +43,32 @@ internal static class Quantity
     }
 
     /// <summary>
-    /// Tries to parse a duration as milliseconds. A unit is required, except for 0. A capital M is rejected, because it can mean months.
+    /// Tries to parse a duration, such as <c>90s</c> or <c>1h30m</c>, as milliseconds. Each number needs a unit, except for a lone 0. A
+    /// capital M is rejected, because it can mean months.
     /// </summary>
     public static bool TryParseTime(string text, out long ms)
     {
         ms = 0;
-        return text == "0" || (!text.EndsWith('M') && TryParse(text, Times, out ms));
+        long sum = 0;
+        for (int start = 0, end = 0; start < text.Length; start = end)
+        {
+            // A part ends where a digit follows its unit.
+            do
+            {
+                end++;
+            }
+            while (end < text.Length && (char.IsAsciiDigit(text[end - 1]) || !char.IsAsciiDigit(text[end])));
+
+            if (text[end - 1] == 'M' || !TryParse(text[start..end], ParsedTimes, out long part) || part > long.MaxValue - sum)
+            {
+                return text == "0";
+            }
+
+            sum += part;
+        }
+
+        ms = sum;
+        return text.Length > 0;
     }
 
     /// <summary>Returns the error for a duration with a capital M, or null for other text.</summary>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Wiber.Client.Text;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 
@@ -113,6 +114,19 @@ internal static class Query
                 ? value
                 : throw new ProblemException(
                     Problem.InvalidArgument($"{name} must be an integer from {min} to {max}, not \"{text}\""));
+    }
+
+    /// <summary>A number of milliseconds or a duration such as 1m30s, or null if it is not given.</summary>
+    public static long? Milliseconds(HttpRequest request, string name, long max)
+    {
+        if (request.Query[name] is not [{ } text] || !Quantity.TryParseTime(text, out long ms))
+        {
+            return Number(request, name, 0, max);
+        }
+
+        return ms <= max
+            ? ms
+            : throw new ProblemException(Problem.InvalidArgument($"{name} must be at most {Quantity.Time(max)}, not \"{text}\""));
     }
 
     /// <summary>One of a few words, or the first of them if it is not given.</summary>

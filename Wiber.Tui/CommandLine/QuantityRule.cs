@@ -36,13 +36,16 @@ internal static class NumberRule
         return null;
     };
 
-    /// <summary>A time in seconds.</summary>
+    /// <summary>A number of seconds, or a duration such as 1m30s.</summary>
     public static Func<ArgumentResult, double> Seconds(string name, double min, double max) => result =>
     {
         string text = result.Tokens[0].Value;
-        if (double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double value)
-            && value >= min
-            && value <= max)
+        if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double value))
+        {
+            value = Quantity.TryParseTime(text, out long ms) ? ms / 1000.0 : double.NaN;
+        }
+
+        if (value >= min && value <= max)
         {
             return value;
         }

@@ -1,7 +1,6 @@
 using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
-using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
 

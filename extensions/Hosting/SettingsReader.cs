@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using Wiber.Client.Api;
+using Wiber.Client.Text;
 
 namespace Wiber.Client.Hosting;
 
@@ -30,12 +31,7 @@ internal sealed class SettingsReader(IConfiguration section)
     public int? ReadInteger(string key) => Read<int>(
         key, "an integer", text => int.TryParse(text, CultureInfo.InvariantCulture, out int value) ? value : null);
 
-    public TimeSpan? ReadTime(string key) => Read<TimeSpan>(
-        key,
-        "a time such as 00:00:10",
-        text => text.AsSpan().Count(':') == 2 && TimeSpan.TryParseExact(text, "c", null, out TimeSpan value) && value >= TimeSpan.Zero
-            ? value
-            : null);
+    public TimeSpan? ReadTime(string key) => Read(key, "a time such as 10s, 1h30m or 00:00:10", ParseTime);
 
     public FetchStart? ReadStart(string key) => Read<FetchStart>(key, "Earliest or Latest", text => text.ToUpperInvariant() switch
     {
@@ -57,6 +53,18 @@ internal sealed class SettingsReader(IConfiguration section)
                 throw new InvalidOperationException($"{child.Path} is not a setting; the settings are {string.Join(", ", _keys)}");
             }
         }
+    }
+
+    private static TimeSpan? ParseTime(string text)
+    {
+        if (Quantity.TryParseTime(text, out long ms))
+        {
+            return ms < TimeSpan.MaxValue.TotalMilliseconds ? TimeSpan.FromMilliseconds(ms) : null;
+        }
+
+        return text.AsSpan().Count(':') == 2 && TimeSpan.TryParseExact(text, "c", null, out TimeSpan value) && value >= TimeSpan.Zero
+            ? value
+            : null;
     }
 
     private T? Read<T>(string key, string expected, Func<string, T?> parse)

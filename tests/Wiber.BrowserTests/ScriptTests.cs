@@ -110,12 +110,12 @@ public sealed class ScriptTests(DashboardFixture fixture) : DashboardTests(fixtu
     public async Task Times_and_sizes_are_written_as_the_console_takes_them()
     {
         const string call = """
-            m => {
-              const refused = text => { try { return m.parseTime(text); } catch (error) { return 'refused'; } };
-              return [m.parseTime('7d'), m.parseTime(''), m.parseSize('10g'), m.timeText(5400000), m.sizeText(1536), refused('7'), refused('1.5h')].join('|');
+            async m => {
+              const times = await Promise.all(['7d', '', '1h30m', '7', '1.5h', '5M'].map(text => m.parseTime(text).catch(() => 'rejected')));
+              return [...times, m.parseSize('10g'), m.timeText(5400000), m.sizeText(1536)].join('|');
             }
             """;
-        Assert.Equal("604800000|0|10737418240|90m|1536|refused|refused", await CallAsync("core/quantity.js", call));
+        Assert.Equal("604800000|0|5400000|rejected|rejected|rejected|10737418240|90m|1536", await CallAsync("core/quantity.js", call));
     }
 
     [BrowserFact]

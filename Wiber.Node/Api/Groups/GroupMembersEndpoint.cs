@@ -77,7 +77,7 @@ internal sealed class GroupMembersEndpoint(
     {
         (string group, string member) = (GroupPath.Group(context), GroupPath.Member(context));
         Query.AllowOnly(context.Request, "waitMs");
-        int waitMs = (int)(Query.Number(context.Request, "waitMs", 0, ApiLimits.WaitMsMax) ?? 0);
+        int waitMs = (int)(Query.Milliseconds(context.Request, "waitMs", ApiLimits.WaitMsMax) ?? 0);
         GroupHeartbeat heartbeat = await SmallBody.ReadAsync(
             context.Request, GroupsJsonContext.Default.GroupHeartbeat, GroupProblems.Invalid, SmallBody.LargeBytesMax);
         var joinedAt = new LogIndex((ulong)heartbeat.JoinedAt);

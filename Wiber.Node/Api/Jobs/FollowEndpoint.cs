@@ -32,7 +32,7 @@ internal sealed class FollowEndpoint(
         (string queue, Caller caller) = (GroupPath.Group(context), Caller.Of(request));
         JobRange position = ParsePosition(request, queue);
         FollowCursor? after = Query.Text(request, "after") is { } text ? FollowCursor.Parse(text) : null;
-        long waitMs = Query.Number(request, "waitMs", 0, ApiLimits.WaitMsMax) ?? 0;
+        long waitMs = Query.Milliseconds(request, "waitMs", ApiLimits.WaitMsMax) ?? 0;
         leadership.Require(request);
         await gate.PassAsync(context, ReadGate.Linearizable);
         limits.RequireAnswerRoom(caller);

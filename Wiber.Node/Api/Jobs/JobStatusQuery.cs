@@ -38,7 +38,7 @@ internal sealed class JobStatusQuery(
     public static JobStatusQuery? Parse(HttpRequest request, MessageBroker broker, ReplaceablePolls watches, CancellationToken stopping)
     {
         Query.AllowOnly(request, "waitMs", "output", "watch");
-        int waitMs = (int)(Query.Number(request, "waitMs", 0, ApiLimits.WaitMsMax) ?? 0);
+        int waitMs = (int)(Query.Milliseconds(request, "waitMs", ApiLimits.WaitMsMax) ?? 0);
         bool includesOutput = Query.Choice(request, "output", "false", "true") == "true";
         ReplaceablePolls.Poll? watch = Query.Text(request, "watch") switch
         {

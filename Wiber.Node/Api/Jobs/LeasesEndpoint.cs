@@ -35,7 +35,7 @@ internal sealed class LeasesEndpoint(
     {
         (string group, string member) = (GroupPath.Group(context), GroupPath.Member(context));
         Query.AllowOnly(context.Request, "waitMs");
-        int waitMs = (int)(Query.Number(context.Request, "waitMs", 0, ApiLimits.WaitMsMax) ?? 0);
+        int waitMs = (int)(Query.Milliseconds(context.Request, "waitMs", ApiLimits.WaitMsMax) ?? 0);
         LeaseRequest wanted = await SmallBody.ReadAsync(
             context.Request, GroupsJsonContext.Default.LeaseRequest, GroupProblems.Invalid, SmallBody.LargeBytesMax);
         var request = new JobRequest(group, member, wanted, broker.Jobs.FindPolicy(group));

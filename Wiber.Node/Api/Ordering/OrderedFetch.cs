@@ -170,7 +170,7 @@ internal sealed record OrderQuery(ReorderLimits Limits, OrderedCursor? Cursor)
                 $"cursor \"{cursorText}\" is malformed; pass it exactly as a response or an event returned it"));
         }
 
-        int? windowMs = (int?)Query.Number(request, "windowMs", 0, ReorderLimits.WindowMsMax);
+        int? windowMs = (int?)Query.Milliseconds(request, "windowMs", ReorderLimits.WindowMsMax);
         if (windowMs is { } given && cursor is not null && cursor.WindowMs != given)
         {
             throw new ProblemException(Problem.InvalidArgument(

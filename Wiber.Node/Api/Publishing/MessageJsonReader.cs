@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Unicode;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Text;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Problem = Wiber.Node.Api.Problems.Problem;
@@ -281,7 +282,7 @@ internal static class MessageJsonReader
             : throw Invalid(batch, $"{name} \"{text}\" is not an RFC 3339 time such as 2026-01-31T12:00:00Z");
     }
 
-    /// <summary>Milliseconds, with decimals, as microseconds.</summary>
+    /// <summary>Milliseconds with decimals, or a duration, as microseconds.</summary>
     private static long? Microseconds(ref Utf8JsonReader json, string name, long minUs, long maxUs, RoutedBatch batch)
     {
         if (json.TokenType == JsonTokenType.Null)
@@ -289,12 +290,14 @@ internal static class MessageJsonReader
             return null;
         }
 
-        if (json.TokenType != JsonTokenType.Number)
+        long ms = 0;
+        bool isNumber = json.TokenType == JsonTokenType.Number;
+        if (!isNumber && (json.TokenType != JsonTokenType.String || !Quantity.TryParseTime(json.GetString()!, out ms)))
         {
-            throw Invalid(batch, $"{name} must be a number of milliseconds, not {Name(json.TokenType)}");
+            throw Invalid(batch, $"{name} must be {DurationFields.Expected}");
         }
 
-        double us = Math.Round(json.GetDouble() * UsPerMs);
+        double us = Math.Round((isNumber ? json.GetDouble() : ms) * UsPerMs);
         return us >= minUs && us <= maxUs
             ? (long)us
             : throw Invalid(batch, $"{name} must be between {minUs / UsPerMs} and {maxUs / UsPerMs} milliseconds");

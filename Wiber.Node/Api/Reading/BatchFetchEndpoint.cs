@@ -246,7 +246,7 @@ internal sealed record BatchFetchQuery
             Partition = Query.Partition(request),
             Offset = Query.Number(request, "offset", 0, long.MaxValue) ?? 0,
             BytesMax = (int)(Query.Number(request, "bytesMax", 1, MessageBatchLimits.BatchBytesMax) ?? BytesDefault),
-            WaitMs = (int)(Query.Number(request, "waitMs", 0, ApiLimits.WaitMsMax) ?? 0),
+            WaitMs = (int)(Query.Milliseconds(request, "waitMs", ApiLimits.WaitMsMax) ?? 0),
             Consistency = Query.Choice(request, "consistency", ReadGate.Linearizable, ReadGate.Leader, ReadGate.Local),
         };
     }

@@ -213,7 +213,7 @@ internal sealed record FetchQuery
             Filter = FilterQuery.Read(request, last is not null && start.Kind == StartKind.Time ? start.Value : null),
             Limit = (int)(Query.Number(request, "limit", 1, ApiLimits.MessagesMax) ?? ApiLimits.MessagesDefault),
             BytesMax = EncodedListAnswer.ReadBytesMax(request),
-            WaitMs = (int)(Query.Number(request, "waitMs", 0, ApiLimits.WaitMsMax) ?? 0),
+            WaitMs = (int)(Query.Milliseconds(request, "waitMs", ApiLimits.WaitMsMax) ?? 0),
             Consistency = Query.Choice(request, "consistency", ReadGate.Linearizable, ReadGate.Leader, ReadGate.Local),
         };
     }

@@ -29,7 +29,7 @@ internal sealed class WaitEndpoint(
     public async Task HandleAsync(HttpContext context)
     {
         Query.AllowOnly(context.Request, "waitMs");
-        int waitMs = (int)(Query.Number(context.Request, "waitMs", 0, ApiLimits.WaitMsMax) ?? 0);
+        int waitMs = (int)(Query.Milliseconds(context.Request, "waitMs", ApiLimits.WaitMsMax) ?? 0);
         WaitRequest request = await SmallBody.ReadAsync(
             context.Request, WaitJsonContext.Default.WaitRequest, Problem.InvalidArgument, SmallBody.LargeBytesMax);
         Caller caller = Caller.Of(context.Request);

@@ -4,6 +4,7 @@ using NodaTime;
 using NodaTime.Text;
 using NodaTime.TimeZones;
 using Wiber.Node.Broker.Model;
+using Quantity = Wiber.Client.Text.Quantity;
 
 namespace Wiber.Node.Background.Delays;
 
@@ -32,8 +33,7 @@ internal sealed partial class IntervalExpression
     {
         Match match = Syntax().Match(text);
         _zone = zone;
-        _seconds = match.Groups["count"].Captures.Zip(match.Groups["unit"].Captures)
-            .Sum(each => long.Parse(each.First.Value, CultureInfo.InvariantCulture) * SecondsOf(each.Second.Value));
+        _seconds = Quantity.TryParseTime(match.Groups["length"].Value, out long ms) ? ms / TimeSpan.MillisecondsPerSecond : 0;
         if (_seconds is 0 or > SecondsMax)
         {
             throw new FormatException($"invalid interval \"{text}\": expected 1s to 3660d in the units s, m, h, d and w, {Example}");
@@ -85,16 +85,8 @@ internal sealed partial class IntervalExpression
 
     private static long ToUs(Instant time) => time.ToUnixTimeTicks() / TimeSpan.TicksPerMicrosecond;
 
-    private static long SecondsOf(string unit) => unit switch
-    {
-        "s" => 1,
-        "m" => TimeSpan.SecondsPerMinute,
-        "h" => TimeSpan.SecondsPerHour,
-        "d" => TimeSpan.SecondsPerDay,
-        _ => 7 * TimeSpan.SecondsPerDay,
-    };
-
-    [GeneratedRegex(@"^@(?i:every) (?:(?<count>[0-9]{1,9})(?<unit>[smhdw])){1,5}(?: from (?<start>.+))?$")]
+    /// <summary>Every node must be able to read a stored schedule, so this admits neither milliseconds nor capitals.</summary>
+    [GeneratedRegex(@"^@(?i:every) (?<length>(?:[0-9]{1,9}[smhdw]){1,5})(?: from (?<start>.+))?$")]
     private static partial Regex Syntax();
 
     private (LocalDateTime, Instant)? ReadStart(string text)

@@ -36,6 +36,7 @@ internal sealed class GatewayRoutes(WebApplication app, GatewayScope admins, ILo
         Post("/live/jobs/{action}", scope => new JobChangeEndpoint(scope.Gateway).HandleAsync);
         Get("/live/causes", scope => new JobsEndpoint(scope.Gateway).HandleCausesAsync);
         Get("/live/search", scope => new JobsEndpoint(scope.Gateway).HandleSearchAsync);
+        Get("/live/duration", _ => DurationEndpoint.HandleAsync);
         Get("/live/schedules", scope => scope.Schedules.HandleAsync);
         Get("/live/groups/{group}", scope => scope.Hub.Groups.HandleGroupAsync);
         Get("/live/groups/{group}/jobs", scope => new JobsEndpoint(scope.Gateway).HandleListAsync);

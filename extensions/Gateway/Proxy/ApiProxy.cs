@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
 using Wiber.Client.Api;
 using Wiber.Client.Reading;
+using Wiber.Client.Text;
 using Wiber.Gateway.Hosting;
 
 namespace Wiber.Gateway.Proxy;
@@ -120,7 +121,8 @@ internal sealed class ApiProxy(GatewayContext gateway)
         foreach (QueryStringEnumerable.EncodedNameValuePair pair in new QueryStringEnumerable(query))
         {
             if (pair.DecodeName().Span.SequenceEqual("waitMs")
-                && int.TryParse(pair.DecodeValue().Span, NumberStyles.None, CultureInfo.InvariantCulture, out int ms))
+                && (long.TryParse(pair.DecodeValue().Span, NumberStyles.None, CultureInfo.InvariantCulture, out long ms)
+                    || Quantity.TryParseTime(pair.DecodeValue().ToString(), out ms)))
             {
                 return TimeSpan.FromMilliseconds(Math.Min(ms, WaitMax.TotalMilliseconds));
             }

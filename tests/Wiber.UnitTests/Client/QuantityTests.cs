@@ -12,6 +12,10 @@ public sealed class QuantityTests
     [InlineData("30m", 1_800_000)]
     [InlineData("12h", 43_200_000)]
     [InlineData("7d", 604_800_000)]
+    [InlineData("2w", 1_209_600_000)]
+    [InlineData("1h30m", 5_400_000)]
+    [InlineData("30m1h", 5_400_000)]
+    [InlineData("1m1s1ms", 61_001)]
     public void Times_have_a_unit(string text, long ms)
     {
         Assert.True(Quantity.TryParseTime(text, out long parsed));
@@ -45,7 +49,14 @@ public sealed class QuantityTests
     [InlineData("-1d")]
     [InlineData("1.5h")]
     [InlineData("7 d")]
-    [InlineData("7w")]
+    [InlineData("7y")]
+    [InlineData("1h30")]
+    [InlineData("1h0")]
+    [InlineData("1h 30m")]
+    [InlineData("1h30M")]
+    [InlineData("1M30s")]
+    [InlineData("24:00:00")]
+    [InlineData("9223372036854775807ms1ms")]
     [InlineData("1M")]
     [InlineData("99999999999999999999d")]
     [InlineData("9223372036854775807d")]

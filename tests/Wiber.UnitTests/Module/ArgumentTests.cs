@@ -14,6 +14,7 @@ public sealed class ArgumentTests
     [InlineData("500ms", 500)]
     [InlineData("90s", 90_000)]
     [InlineData("2H", 7_200_000)]
+    [InlineData("1h30m", 5_400_000)]
     [InlineData("7d", 604_800_000)]
     [InlineData("1.5", 1_500)]
     [InlineData("00:01:30", 90_000)]

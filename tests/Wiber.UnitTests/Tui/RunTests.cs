@@ -15,7 +15,6 @@ using Wiber.Tui.Handlers;
 using Wiber.UnitTests.Api.Jobs;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;
-
 using static Wiber.UnitTests.Tui.StepProgram;
 
 namespace Wiber.UnitTests.Tui;

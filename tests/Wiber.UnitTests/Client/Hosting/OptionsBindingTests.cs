@@ -32,12 +32,18 @@ public sealed class OptionsBindingTests
     }
 
     [Fact]
+    public void A_time_can_be_a_duration() =>
+        Assert.Equal(TimeSpan.FromMinutes(90), WiberConsumerOptions.FromConfiguration(SectionOf("TimeLimit", "1h30m")).TimeLimit);
+
+    [Fact]
     public void Every_consumer_option_is_bound() => AssertBound(new WiberConsumerOptions(), WiberConsumerOptions.FromConfiguration);
 
     [Theory]
     [InlineData("Tokn", "secret", "Wiber:Tokn is not a setting")]
     [InlineData("CallTimeout", "10", "Wiber:CallTimeout is \"10\", but must be a time")]
     [InlineData("CallTimeout", "-00:00:01", "must be a time")]
+    [InlineData("CallTimeout", "24:00:00", "must be a time")]
+    [InlineData("CallTimeout", "5M", "must be a time")]
     [InlineData("ConnectionString:0", "a", "must be a single value")]
     [InlineData("WaitsForCluster", "yes", "must be true or false")]
     public async Task An_invalid_setting_fails_the_start(string key, string value, string expected)

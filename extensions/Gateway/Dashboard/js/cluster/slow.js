@@ -15,14 +15,17 @@ import { powerShell, sh } from '../core/shell.js';
 export function askSlowdown(id, effect) {
   const [delay, rate, disk] = ['100ms', '10', '2s'].map(example => h('input', { placeholder: `such as ${example}`, autocomplete: 'off' }));
   const route = path`/cluster/node/${id}/slow`;
-  const read = () => ({ linkDelayMs: parseTime(delay.value), linkBitsPerSecond: parseCount(rate.value) * 1e6, diskDelayMs: parseTime(disk.value) });
+  const read = async () => ({
+    linkDelayMs: await parseTime(delay.value), linkBitsPerSecond: parseCount(rate.value) * 1e6, diskDelayMs: await parseTime(disk.value),
+  });
 
-  function commands() {
-    const { linkDelayMs, linkBitsPerSecond: bits, diskDelayMs } = read();
+  async function commands() {
+    const slowdown = await read();
+    const { linkDelayMs, linkBitsPerSecond: bits, diskDelayMs } = slowdown;
     const [link, write] = [linkDelayMs, diskDelayMs].map(ms => ms > 0 && timeText(ms));
     const limit = bits > 0 && `${bits / 1e6}mbit`;
     return {
-      curl: curl('POST', route, read()),
+      curl: curl('POST', route, slowdown),
       console: withOptions(`wiber slow ${sh(id)}`, sh, [['--delay', link], ['--rate', limit], ['--disk-delay', write]]),
       powerShell: withOptions(`Limit-WiberNode ${powerShell(id)}`, powerShell, [['-Delay', link], ['-Rate', limit], ['-DiskDelay', write]]),
     };
@@ -35,9 +38,9 @@ export function askSlowdown(id, effect) {
       h('p', { text: 'The slowdown lasts until you heal or restart the node. If a long delay makes the node unusable:' }), effect,
     ],
     action: 'Slow',
-    tools: [commandButton(() => ({ [`Slow ${id}`]: commands() }))],
+    tools: [commandButton(async () => ({ [`Slow ${id}`]: await commands() }))],
     isDanger: true,
-    work: () => post(route, read()),
+    work: async () => post(route, await read()),
     done: result => `${result.node}: ${result.action}`,
   });
 }

@@ -11,13 +11,13 @@ const shells = [['curl', 'curl'], ['console', 'CLI'], ['powerShell', 'PowerShell
 
 /**
  * A button that shows commands, each to be copied.
- * @param {() => Record<string, Commands>} commands by what they do; asked for when it is pressed
+ * @param {() => Record<string, Commands> | Promise<Record<string, Commands>>} commands by what they do; asked for when it is pressed
  */
 export function commandButton(commands) {
   return h('button', { type: 'button', class: 'plain', text: 'As command', on: {
-    click: () => {
+    click: async () => {
       try {
-        showCommands(commands());
+        showCommands(await commands());
       } catch (error) {
         toast(error.message, 'failed');
       }

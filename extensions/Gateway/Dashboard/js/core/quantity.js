@@ -1,5 +1,7 @@
 // Times and sizes as people write them, and as the console takes them: 7d, 90s, 512K, 10G.
 
+import { get, query } from './api.js';
+
 const times = [['ms', 1], ['s', 1_000], ['m', 60_000], ['h', 3_600_000], ['d', 86_400_000]];
 const sizes = [['', 1], ['K', 2 ** 10], ['M', 2 ** 20], ['G', 2 ** 30], ['T', 2 ** 40]];
 
@@ -14,15 +16,12 @@ export function sizeText(bytes) {
 }
 
 /**
- * Milliseconds; 0 for an empty text.
+ * Milliseconds, as the gateway parses the text; 0 for an empty text.
  * @param {string} text
+ * @returns {Promise<number>}
  */
-export function parseTime(text) {
-  if (/^\s*[1-9]\d*\s*M\s*$/.test(text)) {
-    throw new Error(`“${text.trim()}” could mean minutes or months: enter m for minutes, or a number of days such as 30d`);
-  }
-
-  return parse(text, times, 'enter a number followed by ms, s, m, h or d, such as 7d');
+export async function parseTime(text) {
+  return text.trim() === '' ? 0 : get(`/live/duration${query({ text: text.trim() })}`);
 }
 
 /**

@@ -20,8 +20,8 @@ export function askNewTopic() {
     title: 'New topic',
     content: [field('Name', name), ...settings.elements],
     action: 'Create topic',
-    tools: [commandButton(() => ({ 'Create this topic': makeCommands(name.value.trim(), settings.read()) }))],
-    work: () => post('/v1/topics', { topic: name.value.trim(), ...settings.read() }),
+    tools: [commandButton(async () => ({ 'Create this topic': makeCommands(name.value.trim(), await settings.read()) }))],
+    work: async () => post('/v1/topics', { topic: name.value.trim(), ...await settings.read() }),
     done: made => {
       visit(addressOf('topics', [made.topic]));
       return `created topic ${made.topic}`;
@@ -39,8 +39,8 @@ export function askSettings(topic, changed) {
     title: `Settings of ${topic.topic}`,
     content: settings.elements,
     action: 'Save',
-    tools: [commandButton(() => ({ 'Change the topic': changeCommands(topic.topic, settings.read()) }))],
-    work: () => patch(path`/v1/topics/${topic.topic}`, settings.read()),
+    tools: [commandButton(async () => ({ 'Change the topic': changeCommands(topic.topic, await settings.read()) }))],
+    work: async () => patch(path`/v1/topics/${topic.topic}`, await settings.read()),
     done: () => {
       changed();
       return `changed ${topic.topic}`;

@@ -1,4 +1,4 @@
-// How topics are kept, in words and in the fields of forms. Pure.
+// How topics are kept, in words and in the fields of forms.
 
 import { count } from '../core/format.js';
 import { parseCount, parseSize, parseTime, sizeText, timeText } from '../core/quantity.js';
@@ -28,9 +28,9 @@ export function keptText({ retentionMs, retentionBytes, retentionMessages, clean
  * @param {{ partitions: string, time: string, size: string, messages: string, largest: string, acks: string, cleanup?: string }} values
  * @param {string} [before] the topic's current cleanup. Only a change is sent.
  */
-export function readSettings({ partitions, time, size, messages, largest, acks, cleanup }, before = '') {
+export async function readSettings({ partitions, time, size, messages, largest, acks, cleanup }, before = '') {
   const settings = {
-    retentionMs: parseTime(time),
+    retentionMs: await parseTime(time),
     retentionBytes: parseSize(size),
     retentionMessages: parseCount(messages),
     partitions: parseCount(partitions),
