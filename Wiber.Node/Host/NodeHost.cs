@@ -18,6 +18,7 @@ internal sealed class NodeHost : IAsyncDisposable
     private volatile NodeSession? _session;
     private bool _hasAnnounced;
     private string? _reportedShortage;
+    private volatile string? _stopOrigin;
 
     private NodeHost(NodeCommandLine commandLine, Action? onUp) => (_setup, _onUp) = (new NodeSetup(commandLine), onUp);
 
@@ -43,10 +44,17 @@ internal sealed class NodeHost : IAsyncDisposable
             using IDisposable? reloads = SignalWatch.StartReloads(commandLine.IsDetached, host.Reload);
             using CancellationTokenRegistration manager = stop.Register(() => host.Stop("service manager"));
             await host.RunAsync();
+            host.RecordExit(new ExitReason(IsFailure: false, host._stopOrigin!));
             return ExitCode.Done;
         }
         catch (Exception exception) when (ExitCode.Of(exception) is { } exitCode)
         {
+            if (commandLine is { IsService: true, DataRoot: { } root })
+            {
+                // No launcher reads the standard error of a Windows service, which may have failed before it opened its folder.
+                ExitReason.Save(Path.Combine(root, commandLine.Id), new ExitReason(IsFailure: true, exception.Message));
+            }
+
             await Console.Error.WriteOrDropAsync(exception.Message + Environment.NewLine);
             return exitCode;
         }
@@ -82,6 +90,7 @@ internal sealed class NodeHost : IAsyncDisposable
                 await ReportAsync(failure, wasServing: failure != exception);
                 if (_lifecycle.Phase == NodePhase.Stopped)
                 {
+                    RecordExit(new ExitReason(IsFailure: true, failure.Message));
                     throw;
                 }
             }
@@ -100,6 +109,7 @@ internal sealed class NodeHost : IAsyncDisposable
                 {
                     // Later, the waiting command would take the deletion for its confirmation.
                     _session.DiscardAcceptances();
+                    RecordExit(null);
                 }
 
                 await _session.WaitForAddressesAsync(_onUp, _stop.Token);
@@ -145,8 +155,18 @@ internal sealed class NodeHost : IAsyncDisposable
         }
     }
 
+    /// <summary>Writes only into a folder that this process still owns.</summary>
+    private void RecordExit(ExitReason? reason)
+    {
+        if (_session is { } session && session.Disk.TryVerify())
+        {
+            ExitReason.Save(session.Node.DataDirectory, reason);
+        }
+    }
+
     private void Stop(string reason)
     {
+        _stopOrigin ??= reason;
         Logger.LogInformation("[{Node}] stopping: {Signal}", _setup.Node.Id, reason);
         Notify(SystemdNotice.Stopping);
         _ = _stop.CancelAsync();

@@ -30,7 +30,7 @@ public sealed class TestWiberClusterCommand : ClusterCommand
     public SwitchParameter Quiet { get; set; }
 
     /// <summary>
-    /// Checks this machine instead of the cluster: the node executable, the open file limit, and the ports, disk, certificate and log of
+    /// Checks this machine instead of the cluster: the node executable, the open file limit, and the ports, disk, certificate and exit reason of
     /// each local node. The cluster does not have to be running.
     /// </summary>
     [Parameter]

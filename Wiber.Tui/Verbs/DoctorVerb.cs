@@ -18,7 +18,7 @@ internal static class DoctorVerb
     {
         var verb = new Verb("doctor", "Find problems of the cluster and its jobs, and suggest fixes.", """
             On this machine, checks cluster.toml, the runtime, the node executable and the open file limit. For each local node,
-            checks the ports, data directory, free space, fsync latency, and the log since the last start. For the cluster, checks
+            checks the ports, data directory, free space, fsync latency, and why it last exited. For the cluster, checks
             the leader, nodes, fault tolerance, membership, lag, replica consistency, clocks, versions and certificate expiry. To
             measure the disks, it writes small temporary files to the data directories.
 

@@ -30,6 +30,34 @@ public sealed class DaemonTests : IDisposable
         Assert.Contains($"[n1] ENDS: {errors}", log, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_node_records_why_it_exits_unless_it_is_killed()
+    {
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        ClusterConfig config = ClusterConfig.Load(Write(OneNode(((IPEndPoint)taken.LocalEndpoint).Port, FreePorts.Pick(1)[0])));
+        var node = new NodeProcess(config, config.Nodes[0]);
+        string record = Path.Combine(node.Node.DataDirectory, "logs", "exit.json");
+        try
+        {
+            await Assert.ThrowsAsync<NodeStartException>(() => node.StartAsync());
+            Assert.Matches("\"isFailure\":true.*is in use by another program", await File.ReadAllTextAsync(record));
+
+            taken.Stop();
+            await node.StartAsync();
+            await node.KillAsync();
+            Assert.False(File.Exists(record));
+
+            await node.StartAsync();
+            await node.StopAsync();
+            Assert.Matches("\"isFailure\":false,\"message\":\"(SIGTERM|stop event)\"", await File.ReadAllTextAsync(record));
+        }
+        finally
+        {
+            await node.KillAsync();
+        }
+    }
+
     [Theory]
     [InlineData("[cluster]\nnmae = \"x\"\n", "2", "nmae")]
     [InlineData("[cluster]\nname = 5\n", "2", "name")]

@@ -7,7 +7,7 @@ using Wiber.Client.Setup;
 
 namespace Wiber.Client.Diagnostics;
 
-/// <summary>Runs health checks on this machine, and on the ports, directories, certificates and logs of its nodes.</summary>
+/// <summary>Runs health checks on this machine, and on the ports, directories, certificates and exit reasons of its nodes.</summary>
 /// <param name="config">The cluster configuration.</param>
 /// <param name="client">A client of the cluster, to recognize nodes that run from another directory.</param>
 /// <param name="advice">The commands to suggest as remedies.</param>
@@ -42,10 +42,15 @@ internal sealed class HostCheck(ClusterConfig config, WiberClient client, IClust
 
         foreach (NodeConfig node in own)
         {
-            findings.AddRange(new PlaceCheck(config, node, advice).Run().Concat(new LogCheck(node, advice).Run()));
+            findings.AddRange(new PlaceCheck(config, node, advice).Run());
+            if (new NodeProcess(config, node).GetState().State != NodeRunState.Down)
+            {
+                // A running node reports its health, and the certificate that it uses.
+                continue;
+            }
 
-            // A running node reports the certificate that it uses.
-            if (config.Tls is not null && new NodeProcess(config, node).GetState().State == NodeRunState.Down)
+            findings.Add(CheckExit(node));
+            if (config.Tls is not null)
             {
                 findings.AddRange(CheckCertificateFile(
                     config.CertificateFilesOf(node).Certificate, node.Id, "the certificate", advice.RenewCertificates));
@@ -69,6 +74,19 @@ internal sealed class HostCheck(ClusterConfig config, WiberClient client, IClust
         {
             return [ClusterFinding.Warning("Certificate", target, $"cannot read {name}: {error.Message}", null)];
         }
+    }
+
+    private ClusterFinding CheckExit(NodeConfig node)
+    {
+        const string Check = "Log";
+        string remedy = $"Run {advice.ShowLog(node.Id)}. For corrupt files, see docs/guides/recovery.md.";
+        return ExitReason.TryRead(node.DataDirectory) switch
+        {
+            { IsFailure: true } failure => ClusterFinding.Error(Check, node.Id, $"the node has failed: {failure.Message}", remedy),
+            { } stop => ClusterFinding.Ok(Check, node.Id, $"the node was stopped ({stop.Message})"),
+            null when ExitReason.WasKilled(node.DataDirectory) => ClusterFinding.Ok(Check, node.Id, $"the node is down; {ExitReason.Killed}"),
+            null => ClusterFinding.Ok(Check, node.Id, "the node has never been started, or has recorded no exit reason"),
+        };
     }
 
     /// <summary>Follows the chains of the local nodes, because the CA file may also contain certificates that none of them uses.</summary>

@@ -7,7 +7,7 @@ namespace Wiber.Client.Diagnostics;
 /// <summary>Judges the place of a node on this machine: its ports, its folder, the disk below it.</summary>
 internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node, IClusterAdvice advice)
 {
-    public const string MakeRoom = "Free up disk space, or set [log] retention_bytes.";
+    private const string MakeRoom = "Free up disk space, or set [log] retention_bytes.";
 
     private const long Mebibyte = 1024 * 1024;
     private const long BytesFreeWanted = 1024 * Mebibyte;
@@ -57,7 +57,7 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node, ICluster
         }
 
         SyncLatency latency;
-        long free = 0;
+        long free;
         try
         {
             free = new DriveInfo(folder).AvailableFreeSpace;
@@ -65,7 +65,8 @@ internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node, ICluster
         }
         catch (IOException error) when (DiskErrors.IsFull(error.HResult))
         {
-            return [CheckSpace(free)];
+            // Under a quota, the drive reports space that this account cannot use.
+            return [CheckSpace(free: 0)];
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

@@ -88,7 +88,7 @@ internal sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? o
                 ? started with
                 {
                     Error = new NodeStartException(
-                        started.Node.Id, null, LastWords.Of(started.Node.DataDirectory), "exited after starting"),
+                        started.Node.Id, null, ExitReason.Describe(started.Node.DataDirectory), "exited after starting"),
                 }
                 : started)];
     }

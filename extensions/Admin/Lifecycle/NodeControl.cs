@@ -135,7 +135,7 @@ internal sealed class NodeControl(
             if (warnings.Count > 0 && wasRunning && !LocalCluster.HasListener(node)
                 && await Poll.UntilAsync(IsDown, TimeSpan.FromSeconds(5), cancellationToken).ConfigureAwait(false))
             {
-                throw new NodeStartException(node.Id, null, LastWords.Of(node.DataDirectory), "exited after starting");
+                throw new NodeStartException(node.Id, null, ExitReason.Describe(node.DataDirectory), "exited after starting");
             }
 
             warnings.ForEach(warn);

@@ -66,7 +66,7 @@ internal sealed class NodeProcess(ClusterConfig config, NodeConfig node, NodePro
         }
 
         return services.FindRecord(Node)?.FindProcess(Node)?.Pid
-            ?? throw new NodeStartException(Node.Id, null, LastWords.Of(Node.DataDirectory), "exited after starting");
+            ?? throw new NodeStartException(Node.Id, null, ExitReason.Describe(Node.DataDirectory), "exited after starting");
     }
 
     /// <summary>

@@ -30,7 +30,7 @@ internal sealed class NodeStarter(ClusterConfig config, NodeConfig node, NodePro
     private static readonly TimeSpan LastBreath = TimeSpan.FromMilliseconds(20);
 
     /// <summary>How long the error text may take to arrive after the end, if a process it started still has the stream.</summary>
-    private static readonly TimeSpan LastWords = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ErrorTextTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>How long whoever has the address of a node that did not start may take to say who it is.</summary>
     private static readonly TimeSpan QuestionPatience = TimeSpan.FromSeconds(1);
@@ -59,7 +59,7 @@ internal sealed class NodeStarter(ClusterConfig config, NodeConfig node, NodePro
         bool isInTime = await WaitUntilSettledAsync(child, saidUp.Task, errorText, cancellationToken).ConfigureAwait(false);
         if (child.HasExited)
         {
-            reading.CancelAfter(LastWords);
+            reading.CancelAfter(ErrorTextTimeout);
         }
         else
         {

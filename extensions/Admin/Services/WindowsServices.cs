@@ -94,7 +94,7 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
 
     internal override async Task<string?> FindFailureAsync(NodeConfig node, CancellationToken cancellationToken) =>
         (await QueryAsync(NameOf(node), cancellationToken).ConfigureAwait(false)).HasFailed
-            ? $"{NameOf(node)} has failed: {LastWords.Of(node.DataDirectory)}"
+            ? $"{NameOf(node)} has failed: {ExitReason.Describe(node.DataDirectory)}"
             : null;
 
     /// <summary>The state is null if there is no such service.</summary>
@@ -209,7 +209,7 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
             await Task.Delay(StatePoll, cancellationToken).ConfigureAwait(false);
         }
 
-        throw new SetupException($"{NameOf(node)} failed to start: {LastWords.Of(node.DataDirectory)}");
+        throw new SetupException($"{NameOf(node)} failed to start: {ExitReason.Describe(node.DataDirectory)}");
     }
 
     internal override async Task StopAsync(NodeConfig node, CancellationToken cancellationToken)

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
 using Wiber.Client.Processes;
 using Wiber.Node.Api;
 using Wiber.Tui.CommandLine;
@@ -13,7 +12,7 @@ namespace Wiber.UnitTests.Tui;
 
 /// <summary>
 /// Goal: <c>wiber doctor</c> finds what is wrong, names it, and leaves nothing behind. Method: the whole command line on a cluster
-/// that does not run, with a port taken, a folder that cannot be made, a broken file; and logs put together.
+/// that does not run, with a port taken, a folder that cannot be made, a broken file; and exit reasons.
 /// </summary>
 public sealed class DoctorTests : IDisposable
 {
@@ -147,36 +146,22 @@ public sealed class DoctorTests : IDisposable
         Assert.Contains("ok      Config", run.Output);
     }
 
-    [Theory]
-    [InlineData(FindingSeverity.Ok, "no incomplete write")]
-    [InlineData(FindingSeverity.Ok, "4096 bytes", "log recovered: last index 7, term 2, applied 7, 4096 torn bytes cut")]
-    [InlineData(
-        FindingSeverity.Ok,
-        "no incomplete write",
-        "log recovered: last index 7, term 2, applied 7, 4096 torn bytes cut",
-        "log recovered: last index 9, term 2, applied 9, 0 torn bytes cut")]
-    [InlineData(FindingSeverity.Error, "free disk space", "[n1] DISK FULL: this node cannot write until disk space is freed")]
-    [InlineData(FindingSeverity.Ok, "no incomplete write", "[n1] DISK FULL: this node cannot write", "[n1] DISK has room again")]
-    public void A_log_is_judged_by_what_it_says_since_the_last_start(
-        FindingSeverity severity, string expected, params string[] texts)
-    {
-        ClusterFinding finding = Assert.Single(Judge(texts.Select(text => $"2026-01-31T12:00:00.123456Z INF n1: {text}")));
-        Assert.Equal(severity, finding.Severity);
-        Assert.Contains(expected, finding.Message);
-    }
-
     [Fact]
-    public void Damage_that_stopped_a_node_is_found_until_it_was_started_again()
+    public async Task The_exit_reason_of_each_node_is_reported()
     {
-        const string Damage =
-            "2026-01-31T12:00:00.123456Z CRT n1: [n1] STOPS: continuing after this error could lose or duplicate messages";
-        const string Recovered =
-            "2026-01-31T12:01:00.123456Z INF n1: log recovered: last index 9, term 2, applied 9, 0 torn bytes cut";
-        Assert.Equal(FindingSeverity.Error, Assert.Single(Judge([Recovered, Damage])).Severity);
-        Assert.Equal(FindingSeverity.Ok, Assert.Single(Judge([Damage, Recovered])).Severity);
-    }
+        string[] folders = [.. ClusterConfig.Load(_config).Nodes.Select(node => node.DataDirectory)];
+        Array.ForEach(folders, folder => Directory.CreateDirectory(Path.Combine(folder, "logs")));
+        ExitReason.Save(folders[0], new ExitReason(IsFailure: true, "a sync has failed"));
+        ExitReason.Save(folders[1], new ExitReason(IsFailure: false, "SIGTERM"));
+        new NodePidFile(Environment.ProcessId, "an earlier process", _nodes[2].Id, "patients").Write(folders[2]);
 
-    private IEnumerable<ClusterFinding> Judge(IEnumerable<string> lines) => new LogCheck(_nodes[0], new ConsoleAdvice()).Judge([.. lines]);
+        (int exitCode, JsonElement report) = await RunAsync("--machine");
+
+        Assert.Equal(ExitCode.Failed, exitCode);
+        Assert.Equal("the node has failed: a sync has failed", MessageOf(report, "fail", "Log", _nodes[0].Id));
+        Assert.Equal("the node was stopped (SIGTERM)", MessageOf(report, "ok", "Log", _nodes[1].Id));
+        Assert.EndsWith(ExitReason.Killed, MessageOf(report, "ok", "Log", _nodes[2].Id), StringComparison.Ordinal);
+    }
 
     private static string MessageOf(JsonElement report, string result, string check, string target) => Assert.Single(
         report.GetProperty("findings").EnumerateArray(),
