@@ -83,8 +83,15 @@ internal sealed class ConfigSection
     public int? OptionalInteger(string key, int min, int max) =>
         (int?)OptionalLong(key, min, max);
 
-    public long? OptionalLong(string key, long min, long max) =>
-        Find<IntegerValueSyntax>(key, "an integer") is { } value ? InRange(key, value, min, max) : null;
+    public long? OptionalLong(string key, long min, long max)
+    {
+        if (FindValue(key) is not { } found)
+        {
+            return null;
+        }
+
+        return ReadInteger(key, found, min, max) ?? throw WrongType(found, "an integer");
+    }
 
     /// <summary>An array of exactly so many integers, or null.</summary>
     public int[]? OptionalIntegers(string key, int count, int min, int max)
@@ -94,8 +101,9 @@ internal sealed class ConfigSection
             return null;
         }
 
-        return ReadArray<IntegerValueSyntax>(found) is { } values && values.Length == count
-            ? Array.ConvertAll(values, value => (int)InRange(key, value, min, max))
+        long?[] values = found.Value is ArraySyntax ? [.. found.Elements.Select(each => ReadInteger(key, each, min, max))] : [];
+        return values.Length == count && !values.Contains(null)
+            ? Array.ConvertAll(values, value => (int)value!.Value)
             : throw Error(key, $"must be an array of {count} integers");
     }
 
@@ -193,10 +201,27 @@ internal sealed class ConfigSection
 
     private string KeyOf(SettingVariable variable) => IsRoot ? variable.Table : variable.Key;
 
-    /// <summary>Quotes the token, because Tomlyn reads a hexadecimal number above <see cref="long.MaxValue"/> as a negative one.</summary>
-    private long InRange(string key, IntegerValueSyntax number, long min, long max) => number.Value >= min && number.Value <= max
-        ? number.Value
-        : throw Error(key, $"{number.Token!.Text} is out of range; it must be between {min} and {max}");
+    /// <summary>Returns null for a value of another type. A key that counts milliseconds also takes a duration.</summary>
+    private long? ReadInteger(string key, ConfigKey found, long min, long max)
+    {
+        if (found.Value is IntegerValueSyntax number)
+        {
+            // The error quotes the token, because Tomlyn reads a hexadecimal number above long.MaxValue as a negative one.
+            return InRange(key, number.Value, number.Token!.Text, min, max);
+        }
+
+        if (found.Value is not StringValueSyntax { Value: { } text } || !key.Split('_').Contains("ms"))
+        {
+            return null;
+        }
+
+        return Quantity.TryParseTime(text, out long ms)
+            ? InRange(key, ms, $"{text} ({ms} ms)", min, max)
+            : throw Error(key, Quantity.FindAmbiguity(text) ?? "must be an integer of milliseconds, or a duration such as \"1h30m\"");
+    }
+
+    private long InRange(string key, long value, string? written, long min, long max) =>
+        value >= min && value <= max ? value : throw Error(key, $"{written} is out of range; it must be between {min} and {max}");
 
     private ClusterConfigException WrongType(ConfigKey key, string expected) => Error(key.Name, $"is {key.TypeName} but must be {expected}");
 

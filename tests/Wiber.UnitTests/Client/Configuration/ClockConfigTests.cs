@@ -10,6 +10,18 @@ public sealed class ClockConfigTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Fact]
+    public void A_key_of_milliseconds_takes_a_duration() =>
+        Assert.Equal(90_000, Load("sync_interval_ms = \"1m30s\"").Clock.SyncIntervalMs);
+
+    [Theory]
+    [InlineData("sync_interval_ms = \"5M\"", "could mean minutes or months")]
+    [InlineData("sync_interval_ms = \"5000\"", "or a duration such as")]
+    [InlineData("sync_interval_ms = \"99w\"", "is out of range")]
+    [InlineData("drift_ppm_max = \"1s\"", "must be an integer")]
+    public void Other_text_is_rejected(string line, string expected) =>
+        Assert.Contains(expected, Assert.Throws<ClusterConfigException>(() => Load(line)).Message, StringComparison.Ordinal);
+
+    [Fact]
     public void All_values_are_read_and_written_back()
     {
         ClusterConfig config = Load("""
