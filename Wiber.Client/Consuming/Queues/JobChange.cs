@@ -139,8 +139,8 @@ internal sealed class JobChange(WiberClient client, JobAction action)
 
         if (job is { Topic: PlannedDelivery.WaitingTopic, Status: JobStatus.Postponed })
         {
-            return $"cannot retry job {JobControl.NameOf(job)}, because another job has its ID, the topic rejects it, "
-                + "or not all nodes are upgraded yet; cancel it, and start it again without a delay";
+            return $"cannot retry job {JobControl.NameOf(job)}, because another job has its ID or the topic rejects it; "
+                + "cancel it, and start it again without a delay";
         }
 
         // A retried job can have ended again, so its state alone does not show the effect. A copy has a new offset instead of the time.

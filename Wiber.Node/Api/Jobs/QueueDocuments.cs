@@ -3,7 +3,6 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.ClockSync;
-using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;

@@ -198,7 +198,7 @@ internal sealed class NodeStarter(ClusterConfig config, NodeConfig node, NodePro
 }
 
 /// <summary>The exception that is thrown when a node fails to start. The message includes the node's error output.</summary>
-internal sealed class NodeStartException : Exception
+public sealed class NodeStartException : Exception
 {
     /// <summary>Initializes a new instance that describes a failed start.</summary>
     /// <param name="nodeId">The node ID.</param>

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Processes;
 using Wiber.Testing;

@@ -1,5 +1,4 @@
 using System.Net;
-using Microsoft.AspNetCore.Http;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;

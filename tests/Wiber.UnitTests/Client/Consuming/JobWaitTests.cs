@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Microsoft.AspNetCore.Http;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
