@@ -1,6 +1,5 @@
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Logs;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;
@@ -26,11 +25,11 @@ public sealed partial class WiberClient
     /// <inheritdoc cref="Transport.Policy.LinkTable.FindEntryMember"/>
     internal string? FindEntryMember(NodeConfig node) => WithLinks(links => links.FindEntryMember(node.ClientUri));
 
-    internal async Task<LogStream> OpenLogAsync(NodeConfig node, string query, CancellationToken cancellationToken)
+    internal async Task<HttpResponseMessage> OpenLogAsync(NodeConfig node, string query, CancellationToken cancellationToken)
     {
         ApiRequest request = Get(PathOf(node, $"log?{query}"), TimeSpan.Zero) with { LeavesBody = true };
         Attempt attempt = await SendToNodeAsync(node, request, cancellationToken).ConfigureAwait(false);
-        return new LogStream(node.ClientUri, attempt.Response!);
+        return attempt.Response!;
     }
 
     private static string PathOf(NodeConfig node, string action) => $"/v1/nodes/{PathSegment(node.Id, "node")}/{action}";

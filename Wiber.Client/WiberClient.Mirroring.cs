@@ -1,9 +1,8 @@
 using System.Globalization;
-using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Mirroring;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;
@@ -44,20 +43,20 @@ public sealed partial class WiberClient
         return SendTransactionAsync(request with { ContentType = BatchFrame.MediaType }, _options.CallTimeout, cancellationToken);
     }
 
-    /// <summary>Creates a mirror's topic. A Wiber cluster needs no guarantees, because it replicates every topic to all nodes.</summary>
-    internal Task<TopicDescription> CreateCopyAsync(NewTopic topic, TopicGuarantees guarantees, CancellationToken cancellationToken)
+    /// <summary>Creates a topic with guarantees in JSON. A Wiber cluster needs no guarantees, because it replicates every topic to all nodes.</summary>
+    internal Task<TopicDescription> CreateGuaranteedTopicAsync(NewTopic topic, string guarantees, CancellationToken cancellationToken)
     {
-        string json = JsonSerializer.Serialize(guarantees, MirrorJsonContext.Default.TopicGuarantees);
-        string path = _options.Kafka is null ? "/v1/topics" : $"/v1/topics?guarantees={Uri.EscapeDataString(json)}";
+        string path = _options.Kafka is null ? "/v1/topics" : $"/v1/topics?guarantees={Uri.EscapeDataString(guarantees)}";
         return ChangeTopicAsync(HttpMethod.Post, path, topic, WiberJsonContext.Default.NewTopic, cancellationToken);
     }
 
     /// <summary>Returns what the Kafka bridge knows about a topic beyond its description.</summary>
-    internal async Task<KafkaTopicDetails> GetKafkaTopicAsync(string topic, string query, CancellationToken cancellationToken)
+    internal async Task<T> GetTopicDetailsAsync<T>(string topic, string query, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+        where T : class
     {
         string path = $"{TopicPath(topic)}/details{query}";
         byte[] body = await _sender.SendAsync(Get(path, TimeSpan.Zero), cancellationToken).ConfigureAwait(false);
-        return Read(body, MirrorJsonContext.Default.KafkaTopicDetails);
+        return Read(body, type);
     }
 
     private async Task<TransactionEpoch> SendTransactionAsync(
@@ -76,18 +75,7 @@ internal sealed record TransactionEpoch(string ProducerId, int Epoch)
     public string ToQuery() => string.Create(CultureInfo.InvariantCulture, $"?producerId={ProducerId}&epoch={Epoch}");
 }
 
-/// <summary>Describes a topic of a Kafka cluster.</summary>
-/// <param name="TopicId">The topic id, or null if the brokers are too old to have one.</param>
-/// <param name="IsUnique">Whether no topic of another cluster has the same id.</param>
-/// <param name="Configs">With <c>?configs</c>: those that are set and that a topic description lacks.</param>
-/// <param name="Guarantees">Complete only with <c>?configs</c>.</param>
-/// <param name="HighWatermarks">With <c>?offsets</c>: the end offset of each partition, including open transactions.</param>
-internal sealed record KafkaTopicDetails(
-    string? TopicId, bool IsUnique, IReadOnlyDictionary<string, string> Configs, TopicGuarantees Guarantees, IReadOnlyList<long>? HighWatermarks);
-
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(TransactionEpoch))]
-[JsonSerializable(typeof(KafkaTopicDetails))]
-[JsonSerializable(typeof(TopicGuarantees))]
 internal sealed partial class MirrorJsonContext : JsonSerializerContext;

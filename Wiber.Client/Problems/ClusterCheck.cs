@@ -2,7 +2,7 @@ using Wiber.Client.Api;
 
 namespace Wiber.Client.Diagnostics;
 
-/// <summary>Runs health checks on the status that the nodes of a cluster report.</summary>
+/// <summary>Computes the list of problems, for Hosting's health check and every front end, from the nodes' statuses. It does no I/O.</summary>
 /// <param name="status">The cluster status.</param>
 /// <param name="answers">The status of each node that responded.</param>
 /// <param name="advice">The commands to suggest as remedies.</param>
@@ -39,13 +39,6 @@ internal sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatu
             [split.Finding, .. new ClusterCheck(serving.Status, serving.Responses, advice).CheckCluster().Where(KeepsMembership)],
         var split => [split.Finding],
     };
-
-    /// <summary>Queries the nodes. The cost does not depend on the number of topics, groups or schedules, so a view can poll this.</summary>
-    internal static async Task<ClusterCheck> ReadAsync(WiberClient client, IClusterAdvice advice, CancellationToken cancellationToken)
-    {
-        ClusterStatus status = await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
-        return new ClusterCheck(status, await NodeAnswers.AskAsync(client, status, cancellationToken).ConfigureAwait(false), advice);
-    }
 
     /// <summary>Returns the errors of <see cref="Run"/>, and then its warnings.</summary>
     internal ClusterProblem[] FindProblems() =>

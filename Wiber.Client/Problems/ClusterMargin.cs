@@ -49,12 +49,6 @@ internal sealed class ClusterMargin
     public bool LacksMajorityWithout(string? node) =>
         Voters > 0 && _cluster.Links.CountTolerableFailures(Usable.Where(each => each.Node != node), Majority) < 0;
 
-    /// <summary>Returns the sentence that a prompt shows before it stops, suspends or isolates a node.</summary>
-    public string DescribeWithout(string? node) =>
-        Voters == 0 ? "No node reports the membership, so the effect is unknown."
-        : LacksMajorityWithout(node) ? "No majority will remain: the cluster will not accept writes."
-        : $"{Usable.Count(each => each.Node != node)} of {Voters} voters will remain up.";
-
     /// <summary>
     /// Whether a node knows neither a leader nor the cluster time, as after a restart, so it cannot know what its log lacks.
     /// In an election, a node also knows no leader, but its clock is in holdover.

@@ -136,9 +136,6 @@ internal sealed record NodePidFile(int Pid, string StartToken, string Node, stri
     [JsonInclude]
     internal string? Version { get; init; }
 
-    /// <summary>Whether a command started the process, instead of a service manager or a terminal.</summary>
-    internal bool IsDetached() => ProcessQuery.CommandLineOf(Pid)?.Contains("--detached", StringComparison.Ordinal) == true;
-
     internal bool IsSuspended() => ProcessQuery.IsSuspended(Pid);
 
     /// <summary>Determines whether the process that wrote the file is still running.</summary>
@@ -169,42 +166,6 @@ internal sealed record NodePidFile(int Pid, string StartToken, string Node, stri
         }
     }
 
-    /// <summary>Creates an instance for the current process.</summary>
-    public static NodePidFile OfThisProcess(string node, string cluster)
-    {
-        int pid = Environment.ProcessId;
-        string token = ProcessIdentity.StartToken(pid)
-            ?? throw new InvalidOperationException(
-                $"cannot create the pid file of node {node}: "
-                + $"the operating system did not report the start time of process {pid}");
-        return new NodePidFile(pid, token, node, cluster);
-    }
-
-    /// <summary>
-    /// Writes the file atomically by renaming a temporary file. It is not flushed, because it is meaningless after a power
-    /// failure. The caller must hold the <see cref="NodeLock"/>.
-    /// </summary>
-    /// <exception cref="IOException">The file cannot be written.</exception>
-    public void Write(string dataDirectory)
-    {
-        string path = NodeFiles.PidFile(dataDirectory);
-        string temporary = path + ".new";
-        byte[] content = JsonSerializer.SerializeToUtf8Bytes(this, ProcessesJsonContext.Default.NodePidFile);
-        try
-        {
-            File.WriteAllBytes(temporary, content);
-            SharedFile.Move(temporary, path, overwrite: true);
-        }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException && File.Exists(path))
-        {
-            // On a full disk, or on Windows while somebody reads it, what is there can still be written over.
-            File.Delete(temporary);
-            using var file = new FileStream(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
-            file.Write(content);
-            file.SetLength(content.Length);
-        }
-    }
-
     /// <summary>Reads the pid file, or returns null if it is missing or invalid.</summary>
     /// <exception cref="IOException">The file exists but cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">The caller lacks permission to read the file.</exception>
@@ -223,9 +184,6 @@ internal sealed record NodePidFile(int Pid, string StartToken, string Node, stri
             return null;
         }
     }
-
-    /// <summary>Deletes the file if it exists.</summary>
-    public static void Delete(string dataDirectory) => SharedFile.Delete(NodeFiles.PidFile(dataDirectory));
 
     /// <summary>
     /// In a system container, a sandboxed service sees the kernel's boot ID, and other processes see the container's. The process ID,

@@ -19,7 +19,7 @@ internal sealed class NodeSession : IAsyncDisposable
         (Setup, _lock, Disk) = (setup, folderLock, disk);
         Settings = new LiveSettings(setup.Cluster, Node, setup.LoadConfig);
 
-        _pidFile = NodePidFile.OfThisProcess(Node.Id, setup.Cluster.Name) with
+        _pidFile = NodePidFiles.OfThisProcess(Node.Id, setup.Cluster.Name) with
         {
             DataDirectory = Node.DataDirectory,
             Version = ProgramVersion.Text,
@@ -127,7 +127,7 @@ internal sealed class NodeSession : IAsyncDisposable
             await _logFile.DisposeAsync();
             if (Disk.TryVerify())
             {
-                NodePidFile.Delete(Node.DataDirectory);
+                NodePidFiles.Delete(Node.DataDirectory);
             }
         }
     }

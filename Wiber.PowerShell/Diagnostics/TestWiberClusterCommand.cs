@@ -58,7 +58,7 @@ public sealed class TestWiberClusterCommand : ClusterCommand
             return Await(new HostCheck(connection.RequireConfig(), connection.Client, new ModuleAdvice()).RunAsync);
         }
 
-        return Await(token => ClusterCheck.ReadAsync(connection.Client, new ModuleAdvice(), token)).Run();
+        return Await(token => ClusterCheckReader.ReadAsync(connection.Client, new ModuleAdvice(), token)).Run();
     }
 }
 

@@ -12,7 +12,7 @@ internal sealed class DoctorRun(ClusterConfig config, WiberClient client)
     {
         try
         {
-            return (await ClusterCheck.ReadAsync(client, new ConsoleAdvice(), cancellationToken)).Run();
+            return (await ClusterCheckReader.ReadAsync(client, new ConsoleAdvice(), cancellationToken)).Run();
         }
         catch (WiberApiException error) when (error.Code is WiberErrorCodes.Unauthorized or WiberErrorCodes.Untrusted)
         {

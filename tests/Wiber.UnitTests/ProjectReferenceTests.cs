@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 
 namespace Wiber.UnitTests;
@@ -27,6 +28,17 @@ public sealed class ProjectReferenceTests
             .SelectMany(folder => Directory.GetFiles(folder, "*.csproj"));
 
         Assert.Equal(expected, projects.Select(Describe).Order(StringComparer.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("Problems", @"\bWiberClient\b|\bTask\b|\b(File|Directory|Process)\.")]
+    [InlineData("Processes", @"\.Kill\(|File\.(Write|Move|Delete)")]
+    public void The_client_only_computes_problems_and_only_reads_processes(string folder, string forbidden)
+    {
+        string[] files = Directory.GetFiles(Path.Combine(Root(), "Wiber.Client", folder), "*.cs", SearchOption.AllDirectories);
+
+        Assert.NotEmpty(files);
+        Assert.DoesNotContain(files, file => Regex.IsMatch(File.ReadAllText(file), forbidden));
     }
 
     /// <summary>Omits the projects that are only built along, such as the node that the CLI starts as a process.</summary>

@@ -31,7 +31,7 @@ internal sealed class ProblemSource(NodeRoster roster, WiberClientOptions option
     {
         try
         {
-            return (await ClusterCheck.ReadAsync(client, new MonitorAdvice(), cancellationToken)).FindProblems();
+            return (await ClusterCheckReader.ReadAsync(client, new MonitorAdvice(), cancellationToken)).FindProblems();
         }
         catch (WiberApiException error)
         {

@@ -20,7 +20,8 @@ internal sealed class StopWitness : IDisposable
     {
         try
         {
-            _ = FollowAsync(await client.OpenLogAsync(node, "tail=0&follow=true", cancellationToken).ConfigureAwait(false), _disposed.Token);
+            LogStream log = await LogStream.OpenAsync(client, node, "tail=0&follow=true", cancellationToken).ConfigureAwait(false);
+            _ = FollowAsync(log, _disposed.Token);
         }
         catch (WiberApiException)
         {

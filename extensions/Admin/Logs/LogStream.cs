@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Wiber.Client.Api;
+using Wiber.Client.Configuration;
 
 namespace Wiber.Client.Logs;
 
@@ -12,6 +13,9 @@ internal sealed class LogStream(Uri node, HttpResponseMessage response, TimeSpan
     private byte[] _buffer = new byte[16 * 1024];
     private int _length;
     private Stream? _body;
+
+    public static async Task<LogStream> OpenAsync(WiberClient client, NodeConfig node, string query, CancellationToken cancellationToken) =>
+        new(node.ClientUri, await client.OpenLogAsync(node, query, cancellationToken).ConfigureAwait(false));
 
     /// <summary>Returns the next chunk, or null at the end of the response.</summary>
     /// <exception cref="WiberApiException">The connection was lost or is silent.</exception>

@@ -72,8 +72,8 @@ internal sealed class NodeLog(NodeConfig node, Func<WiberClient> connect, bool i
                 {
                     stream ??= cursor is null
                         ? await OpenAsync(lineCount, isFollowing: true, cancellationToken).ConfigureAwait(false)
-                        : await connect().OpenLogAsync(
-                            node, $"follow=true&cursor={Uri.EscapeDataString(cursor)}", cancellationToken)
+                        : await LogStream.OpenAsync(
+                            connect(), node, $"follow=true&cursor={Uri.EscapeDataString(cursor)}", cancellationToken)
                             .ConfigureAwait(false);
                     if (stream is null)
                     {
@@ -134,7 +134,7 @@ internal sealed class NodeLog(NodeConfig node, Func<WiberClient> connect, bool i
         try
         {
             string query = FormattableString.Invariant($"tail={lineCount}{(isFollowing ? "&follow=true" : "")}");
-            return await connect().OpenLogAsync(node, query, cancellationToken).ConfigureAwait(false);
+            return await LogStream.OpenAsync(connect(), node, query, cancellationToken).ConfigureAwait(false);
         }
         catch (WiberApiException) when (File.Exists(FilePath) && !LocalCluster.IsInstalledElsewhere(node))
         {

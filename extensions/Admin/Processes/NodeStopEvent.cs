@@ -22,7 +22,7 @@ internal sealed class NodeStopEvent : IDisposable
     public static NodeStopEvent Register(Action stop)
     {
         ArgumentNullException.ThrowIfNull(stop);
-        NodePidFile self = NodePidFile.OfThisProcess("", "");
+        NodePidFile self = NodePidFiles.OfThisProcess("", "");
         var handle = new EventWaitHandle(false, EventResetMode.ManualReset, NameOf(self.Pid, self.StartToken));
         RegisteredWaitHandle registration = ThreadPool.RegisterWaitForSingleObject(
             handle, (_, _) => stop(), null, Timeout.Infinite, executeOnlyOnce: true);

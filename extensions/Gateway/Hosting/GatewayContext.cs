@@ -97,12 +97,12 @@ internal sealed class GatewayContext : IAsyncDisposable
         ClusterConfig current = ReloadCluster();
         if (current.Nodes.SequenceEqual(Cluster.Nodes))
         {
-            return await ClusterCheck.ReadAsync(Poller, new ConsoleAdvice(), cancellationToken);
+            return await ClusterCheckReader.ReadAsync(Poller, new ConsoleAdvice(), cancellationToken);
         }
 
         using var client = new WiberClient(current, _pollOptions);
         using WiberClient? limited = _loginToken is null ? null : client.WithToken(_loginToken);
-        return await ClusterCheck.ReadAsync(limited ?? client, new ConsoleAdvice(), cancellationToken);
+        return await ClusterCheckReader.ReadAsync(limited ?? client, new ConsoleAdvice(), cancellationToken);
     }
 
     public Task EndAsync() => _ending.CancelAsync();

@@ -33,7 +33,7 @@ internal sealed class TopicDetailsEndpoint(KafkaConnection kafka, TopicOffsets o
             TopicConfigs.GuaranteesOf(metadata, configs.ToDictionary(each => each.Name, each => each.Value)),
             query.ContainsKey("offsets") ? await FindHighWatermarksAsync(topic, partitions) : null);
         await context.Response.WriteAsJsonAsync(
-            details, MirrorJsonContext.Default.KafkaTopicDetails, cancellationToken: context.RequestAborted);
+            details, KafkaTopicJsonContext.Default.KafkaTopicDetails, cancellationToken: context.RequestAborted);
     }
 
     private async Task<(string? Id, bool IsUnique)> FindIdAsync(string topic)

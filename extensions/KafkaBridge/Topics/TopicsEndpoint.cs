@@ -70,7 +70,7 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
         string? guarantees = context.Request.Query["guarantees"];
         try
         {
-            await CreateAsync(topic, guarantees is null ? null : JsonSerializer.Deserialize(guarantees, MirrorJsonContext.Default.TopicGuarantees));
+            await CreateAsync(topic, guarantees is null ? null : JsonSerializer.Deserialize(guarantees, KafkaTopicJsonContext.Default.TopicGuarantees));
         }
         catch (CreateTopicsException error) when (error.Results.Any(each => each.Error.Code == ErrorCode.TopicAlreadyExists))
         {

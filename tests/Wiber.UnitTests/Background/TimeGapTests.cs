@@ -53,7 +53,7 @@ public sealed class TimeGapTests : IAsyncLifetime
     {
         await PassGapAsync(restarts);
         using WiberClient client = Connect();
-        ClusterCheck check = await ClusterCheck.ReadAsync(client, new ConsoleAdvice(), CancellationToken.None);
+        ClusterCheck check = await ClusterCheckReader.ReadAsync(client, new ConsoleAdvice(), CancellationToken.None);
         Assert.Contains(check.Run(), each => each.Target == "work" && each.Message.Contains("3 unfinished jobs or messages expire", StringComparison.Ordinal));
         Assert.Contains("wiber_group_expiring{group=\"billing\"} 1", await _node.Http.GetStringAsync("/metrics"), StringComparison.Ordinal);
         Assert.InRange(((await client.PublishAsync("new", "now")).Timestamp!.Value - DateTimeOffset.UtcNow).TotalDays, 9.9, 10.1);

@@ -104,7 +104,7 @@ public sealed class LogFollowerTests : IDisposable
     public async Task The_log_of_a_running_node_is_empty_after_a_rotation()
     {
         NodeConfig node = FreePorts.PickNodes(1)[0] with { DataDirectory = _directory };
-        (NodePidFile.OfThisProcess(node.Id, "shop") with { DataDirectory = _directory }).Write(_directory);
+        (NodePidFiles.OfThisProcess(node.Id, "shop") with { DataDirectory = _directory }).Write(_directory);
 
         Assert.Empty(await new NodeLog(node, () => throw new InvalidOperationException()).ReadTailAsync(10).ToListAsync());
     }

@@ -36,7 +36,7 @@ internal sealed class ProblemReader : IDisposable
         ClusterCheck check;
         try
         {
-            check = await ClusterCheck.ReadAsync(_client, _advice, cancellationToken).ConfigureAwait(false);
+            check = await ClusterCheckReader.ReadAsync(_client, _advice, cancellationToken).ConfigureAwait(false);
         }
         catch (WiberApiException error)
         {

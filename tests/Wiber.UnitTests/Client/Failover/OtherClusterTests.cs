@@ -138,7 +138,7 @@ public sealed class OtherClusterTests : IDisposable
         ClusterConfig config = Describe(node.Uri);
         GiveDisk(config, "n1", "a1");
         string directory = config.Nodes[0].DataDirectory;
-        NodePidFile process = NodePidFile.OfThisProcess("n1", "c");
+        NodePidFile process = NodePidFiles.OfThisProcess("n1", "c");
         (saysWhere
             ? process with { DataDirectory = directory, Url = node.Uri.GetLeftPart(UriPartial.Authority) }
             : process).Write(directory);
@@ -156,7 +156,7 @@ public sealed class OtherClusterTests : IDisposable
         ClusterConfig config = Describe(node.Uri);
         GiveDisk(config, "n1", "a1");
         string directory = config.Nodes[0].DataDirectory;
-        (NodePidFile.OfThisProcess("n1", "c") with { DataDirectory = directory, Url = "http://127.0.0.1:1" }).Write(directory);
+        (NodePidFiles.OfThisProcess("n1", "c") with { DataDirectory = directory, Url = "http://127.0.0.1:1" }).Write(directory);
         using var client = new WiberClient(config, LongTimeouts.Client);
 
         Assert.Equal("other_cluster", (await Assert.ThrowsAsync<WiberApiException>(() => client.GetTopicsAsync())).Code);

@@ -47,7 +47,7 @@ public sealed class StatusTests
                 (address, i) => new NodeConfig { Id = $"n{i + 1}", Host = address.Host, Port = address.Port });
             var config = new ClusterConfig("c", Path.Combine(directory, "cluster.toml"), "data", new RaftOptions(), nodes);
             Directory.CreateDirectory(config.Nodes[2].DataDirectory);
-            NodePidFile.OfThisProcess("n3", "c").Write(config.Nodes[2].DataDirectory);
+            NodePidFiles.OfThisProcess("n3", "c").Write(config.Nodes[2].DataDirectory);
             using var client = new WiberClient(config, LongTimeouts.Client);
 
             ClusterStatus status = await client.GetClusterStatusAsync();

@@ -19,7 +19,7 @@ public sealed class StaleConfigTests : IDisposable
             "stale", Path.Combine(_folder.FullName, "cluster.toml"), "data", new RaftOptions(), FreePorts.PickNodes(1));
         foreach (string id in (string[])["n1", "n2", "n3"])
         {
-            NodePidFile.OfThisProcess(id, id == "n3" ? "other" : config.Name)
+            NodePidFiles.OfThisProcess(id, id == "n3" ? "other" : config.Name)
                 .Write(Directory.CreateDirectory(Path.Combine(config.DataDirectory, id)).FullName);
         }
 

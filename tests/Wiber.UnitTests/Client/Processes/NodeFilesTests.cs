@@ -33,7 +33,7 @@ public sealed class NodeFilesTests : IDisposable
     [LinuxFact("only Linux has boot IDs")]
     public void A_pid_file_with_another_boot_id_is_current_only_while_the_lock_is_held()
     {
-        NodePidFile self = NodePidFile.OfThisProcess("n1", "wiber");
+        NodePidFile self = NodePidFiles.OfThisProcess("n1", "wiber");
         (self with { StartToken = $"other{self.StartToken}" }).Write(_directory);
         Assert.Null(NodePidFile.TryReadCurrent(_directory));
 
@@ -47,7 +47,7 @@ public sealed class NodeFilesTests : IDisposable
     [Fact]
     public void A_pid_file_reads_back_and_is_current_while_its_process_runs()
     {
-        NodePidFile self = NodePidFile.OfThisProcess("n1", "wiber");
+        NodePidFile self = NodePidFiles.OfThisProcess("n1", "wiber");
         self.Write(_directory);
         self.Write(_directory);
 
@@ -58,8 +58,8 @@ public sealed class NodeFilesTests : IDisposable
         Assert.Equal([NodeFiles.PidFile(_directory)], Directory.GetFiles(_directory));
         Assert.Contains($"\"pid\":{Environment.ProcessId},\"startToken\":\"", File.ReadAllText(NodeFiles.PidFile(_directory)));
         Assert.False((read with { StartToken = read.StartToken + "0" }).IsCurrent());
-        NodePidFile.Delete(_directory);
-        NodePidFile.Delete(_directory);
+        NodePidFiles.Delete(_directory);
+        NodePidFiles.Delete(_directory);
         Assert.Null(NodePidFile.TryRead(_directory));
     }
 

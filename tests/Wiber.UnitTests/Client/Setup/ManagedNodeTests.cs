@@ -122,7 +122,7 @@ public sealed class ManagedNodeTests(SingleNode ready) : IClassFixture<SingleNod
         (process with { Version = "999.0.0" }).Write(node.DataDirectory);
         await AssertFailsAsync(UpgradeAsync, "is the older 1.2.3");
 
-        NodePidFile.Delete(node.DataDirectory);
+        NodePidFiles.Delete(node.DataDirectory);
         (process with { Version = "1.2.3" }).Write(next.DataDirectory);
         Assert.Equal("1.2.3", await UpgradeAsync());
     }
