@@ -204,16 +204,13 @@ public sealed record NodeStatus
     /// <summary>Gets the hash of the applied log entries.</summary>
     public LogHash? LogHash { get; init; }
 
-    /// <summary>Gets the state of the synchronized clock, or null from an older node.</summary>
+    /// <summary>Gets the state of the synchronized clock.</summary>
     public ClockSummary? Clock { get; init; }
 
-    /// <summary>
-    /// Gets the recent commit latency, or null if the node is not the leader, committed nothing recently, or runs an older
-    /// release.
-    /// </summary>
+    /// <summary>Gets the recent commit latency, or null if the node is not the leader or committed nothing recently.</summary>
     public CommitLatency? CommitLatency { get; init; }
 
-    /// <summary>Gets the IDs of the peers that the node was isolated from on request, or null from an older node.</summary>
+    /// <summary>Gets the IDs of the peers that the node was isolated from on request.</summary>
     public IReadOnlyList<string>? IsolatedFrom { get; init; }
 
     /// <summary>Gets the slowdown that was requested for the node, or null if there is none.</summary>
@@ -224,20 +221,20 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long ClockSkewMs { get; init; }
 
-    /// <summary>Gets the rate of replicated data from other nodes in the last 5 seconds, or null from an older node.</summary>
+    /// <summary>Gets the rate of replicated data from other nodes in the last 5 seconds.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? ReceivedBytesPerSecond { get; init; }
 
     /// <summary>
     /// Gets <c>ok</c>, or why the node is not a usable copy: <c>diverged</c>, <c>disk_full</c>, <c>disk_stalled</c>, <c>rebuilding</c>,
     /// <c>catching_up</c>, <c>joining</c>, <c>retired</c>, <c>repairing</c> or <c>disk_unreliable</c>.
-    /// Later releases may add reasons. The value is null from an older node.
+    /// Later releases may add reasons.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Health { get; init; }
 
     /// <summary>
-    /// Gets whether the node is healthy, has all messages and has disk space for more, or null from an older node.
+    /// Gets whether the node is healthy, has all messages and has disk space for more.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? CountsAsMargin { get; init; }
@@ -246,7 +243,7 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? RecoveryWait { get; init; }
 
-    /// <summary>Gets the approximate duration of the fastest recent write to the log, or null from an idle or older node.</summary>
+    /// <summary>Gets the approximate duration of the fastest recent write to the log, or null from an idle node.</summary>
     public long? LogWriteMs { get; init; }
 
     /// <summary>
@@ -306,7 +303,7 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? BackupScheduleAgeMs { get; init; }
 
-    /// <summary>Gets the names of the background jobs that keep failing, or null from an older node.</summary>
+    /// <summary>Gets the names of the background jobs that keep failing.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? FailingJobs { get; init; }
 
@@ -318,7 +315,7 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DiskStatus? Disk { get; init; }
 
-    /// <summary>Gets the space that messages take on the node and the state of its archive, or null from an older node.</summary>
+    /// <summary>Gets the space that messages take on the node and the state of its archive.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public StorageStatus? Storage { get; init; }
 
@@ -328,19 +325,19 @@ public sealed record NodeStatus
     /// <summary>Gets the cluster members, as far as the node knows them.</summary>
     public IReadOnlyList<ClusterMember>? Members { get; init; }
 
-    /// <summary>Gets the version of the node executable, or null from an older node.</summary>
+    /// <summary>Gets the version of the node executable.</summary>
     public string? Version { get; init; }
 
-    /// <summary>Gets the highest peer protocol version that all connected members support, or null from an older node.</summary>
+    /// <summary>Gets the highest peer protocol version that all connected members support.</summary>
     public int? MessageVersion { get; init; }
 
     /// <summary>
-    /// Gets the cluster version, which determines what the log may contain, or null from an older node. It is raised once all
+    /// Gets the cluster version, which determines what the log may contain. It is raised once all
     /// nodes are upgraded; after that, nodes that do not support it cannot be members.
     /// </summary>
     public int? ClusterVersion { get; init; }
 
-    /// <summary>Gets the time at which the node's certificate expires, or null without TLS or from an older node.</summary>
+    /// <summary>Gets the time at which the node's certificate expires, or null without TLS.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTimeOffset? CertificateExpiresAt { get; init; }
 

@@ -31,8 +31,7 @@ public sealed class Schedule
     public DateTimeOffset? NextRun => Time("nextRun");
 
     /// <summary>
-    /// Gets the next three occurrences in the schedule's time zone. It is empty in a list of schedules, for a paused schedule, and from an
-    /// older node.
+    /// Gets the next three occurrences in the schedule's time zone. It is empty in a list of schedules, and for a paused schedule.
     /// </summary>
     public IReadOnlyList<DateTimeOffset> NextRuns =>
         Find("nextRuns")?.EnumerateArray().Select(each => each.GetDateTimeOffset()).ToArray() ?? [];
@@ -49,7 +48,7 @@ public sealed class Schedule
     /// <summary>Gets the time of the last message in UTC, or null if the schedule has not run yet.</summary>
     public DateTimeOffset? LastRun => Time("lastRun");
 
-    /// <summary>Gets the last ten runs, newest first. It is empty if the caller may not read the topic, and from an older node.</summary>
+    /// <summary>Gets the last ten runs, newest first. It is empty if the caller may not read the topic.</summary>
     public IReadOnlyList<ScheduleRun> RecentRuns =>
         Find("recentRuns")?.EnumerateArray().Select(each => each.Deserialize(WiberJsonContext.Default.ScheduleRun)!).ToArray() ?? [];
 

@@ -21,7 +21,7 @@ public sealed record StorageStatus
     /// <summary>Gets the size of the archive files.</summary>
     public long ArchiveBytes { get; init; }
 
-    /// <summary>Gets the size of the state store and its copies, in addition to <see cref="DiskBytes"/>; 0 from an older node.</summary>
+    /// <summary>Gets the size of the state store and its copies, in addition to <see cref="DiskBytes"/>.</summary>
     public long StateBytes { get; init; }
 
     /// <summary>Gets the number of archive files.</summary>

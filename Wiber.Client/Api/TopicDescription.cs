@@ -17,23 +17,23 @@ public sealed record TopicDescription
     /// <summary>Gets the number of readable messages across all partitions, or -1 on Kafka, which does not count them.</summary>
     public long MessageCount { get; init; }
 
-    /// <summary>Gets the size of those messages before compression in bytes, or null from an older node.</summary>
+    /// <summary>Gets the size of those messages before compression in bytes, or null from a Kafka cluster.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? Bytes { get; init; }
 
     /// <summary>
-    /// Gets the estimated part of <see cref="DiskBytes"/> that holds readable messages, or null from an older node.
+    /// Gets the estimated part of <see cref="DiskBytes"/> that holds readable messages, or null from a Kafka cluster.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? LiveBytes { get; init; }
 
     /// <summary>
-    /// Gets the space that the topic takes in the responding node's log and archive, or null from an older node.
+    /// Gets the space that the topic takes in the responding node's log and archive, or null from a Kafka cluster.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? DiskBytes { get; init; }
 
-    /// <summary>Gets the rest of <see cref="DiskBytes"/>, which a reclaim frees, or null from an older node.</summary>
+    /// <summary>Gets the rest of <see cref="DiskBytes"/>, which a reclaim frees, or null from a Kafka cluster.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? ReclaimableBytes { get; init; }
 
@@ -70,7 +70,7 @@ public sealed record TopicDescription
     /// <summary>Gets the acknowledgement level of publishes that do not specify one.</summary>
     public required string Acks { get; init; }
 
-    /// <summary>Gets one of the <see cref="CleanupPolicies"/>, or null from an older node.</summary>
+    /// <summary>Gets one of the <see cref="CleanupPolicies"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? CleanupPolicy { get; init; }
 

@@ -126,10 +126,10 @@ internal sealed record NodePidFile(int Pid, string StartToken, string Node, stri
     // Twice the longest path of Linux, and what stands around it.
     private const int SizeBytesMax = 16 * 1024;
 
-    /// <summary>Gets the data directory that the file was written to, or null from an older node.</summary>
+    /// <summary>Gets the data directory that the file was written to.</summary>
     public string? DataDirectory { get; init; }
 
-    /// <summary>Gets the base address that the node listens on, or null before it listens or from an older node.</summary>
+    /// <summary>Gets the base address that the node listens on, or null before it listens.</summary>
     public string? Url { get; init; }
 
     /// <summary>The version of the program, or null from release 0.3.0 or earlier.</summary>

@@ -15,7 +15,7 @@ internal sealed class ReadBarrier
 
     private string? _index;
 
-    /// <summary>Every node has applied index 0, so the read is local. Unlike a query parameter, older nodes accept this on any route.</summary>
+    /// <summary>Every node has applied index 0, so the read is local.</summary>
     public static IReadOnlyDictionary<string, string> LocalHeaders { get; } = new Dictionary<string, string> { [Header] = "0" };
 
     public async Task<Attempt> ExchangeAsync(RequestSender sender, ApiRequest request, CancellationToken cancellationToken)

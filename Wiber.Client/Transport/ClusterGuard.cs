@@ -79,9 +79,9 @@ internal sealed class ClusterGuard(ClusterConfig config, SslClientAuthentication
     private static bool IsOfThisMachine(Socket socket) =>
         socket is { LocalEndPoint: IPEndPoint here, RemoteEndPoint: IPEndPoint there } && here.Address.Equals(there.Address);
 
-    /// <summary>Whether the node's own process has its address. An older one does not say so, and is believed.</summary>
+    /// <summary>Whether the node's own process has its address.</summary>
     private static bool IsHeldByOwn(NodeConfig node, string address) =>
-        NodePidFile.FindCurrent(node.DataDirectory) is { } process && (process.DataDirectory is null || process.Url == address);
+        NodePidFile.FindCurrent(node.DataDirectory)?.Url == address;
 
     /// <summary>
     /// The numbers of the members' directories, as a node has them; none from one that is not a member, or not yet: it may know

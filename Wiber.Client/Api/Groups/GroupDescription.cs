@@ -8,7 +8,7 @@ public sealed record GroupDescription
     public required string Group { get; init; }
 
     /// <summary>
-    /// Gets the kind of group: <c>wiber</c>, <c>queue</c>, or <c>kafka</c> for Kafka clients. Older nodes return null.
+    /// Gets the kind of group: <c>wiber</c>, <c>queue</c>, or <c>kafka</c> for Kafka clients.
     /// </summary>
     public string? Kind { get; init; }
 
@@ -112,7 +112,7 @@ public sealed record GroupSummary
     public required string Group { get; init; }
 
     /// <summary>
-    /// Gets the kind of group: <c>wiber</c>, <c>queue</c>, or <c>kafka</c> for Kafka clients. Older nodes return null.
+    /// Gets the kind of group: <c>wiber</c>, <c>queue</c>, or <c>kafka</c> for Kafka clients.
     /// </summary>
     public string? Kind { get; init; }
 
@@ -126,7 +126,7 @@ public sealed record GroupSummary
     /// <summary>Gets the number of partitions with a committed offset.</summary>
     public required int OffsetCount { get; init; }
 
-    /// <summary>Gets the number of unprocessed messages, or null from an older node or a Kafka cluster.</summary>
+    /// <summary>Gets the number of unprocessed messages, or null from a Kafka cluster.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? Lag { get; init; }
 

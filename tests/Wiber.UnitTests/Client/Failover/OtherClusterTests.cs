@@ -129,19 +129,15 @@ public sealed class OtherClusterTests : IDisposable
         Assert.Contains(config.FilePath, error.LocalMessage, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_process_of_the_folder_at_the_address_is_asked_nothing_more(bool saysWhere)
+    [Fact]
+    public async Task A_process_of_the_folder_at_the_address_is_asked_nothing_more()
     {
         await using FakeApiNode node = await StartAsync(Members("f0"));
         ClusterConfig config = Describe(node.Uri);
         GiveDisk(config, "n1", "a1");
         string directory = config.Nodes[0].DataDirectory;
         NodePidFile process = NodePidFiles.OfThisProcess("n1", "c");
-        (saysWhere
-            ? process with { DataDirectory = directory, Url = node.Uri.GetLeftPart(UriPartial.Authority) }
-            : process).Write(directory);
+        (process with { DataDirectory = directory, Url = node.Uri.GetLeftPart(UriPartial.Authority) }).Write(directory);
         using var client = new WiberClient(config, LongTimeouts.Client);
 
         await client.PublishAsync("t", OutgoingMessage.Text("m"));
