@@ -1,17 +1,14 @@
 using System.Text.Json;
-using Wiber.Client.Text;
 
 namespace Wiber.Client.Api;
 
 /// <summary>
 /// Parses the response to a publish of several messages: a JSON array, or one object per line. The next batch waits for this, and the
-/// serializer is slow for a type with required members. The topic and the timestamp repeat, so they are decoded only when they change.
+/// serializer is slow for a type with required members. The topic repeats, so it is decoded only when it changes.
 /// </summary>
 internal sealed class PublishAnswerReader
 {
     private string? _topic;
-    private string? _timeText;
-    private DateTimeOffset _time;
 
     /// <exception cref="JsonException">The response is not a list of results.</exception>
     public static List<PublishAnswer> Read(ReadOnlySpan<byte> body)
@@ -130,22 +127,15 @@ internal sealed class PublishAnswerReader
     /// <summary>Moves to the value if the current property has this name.</summary>
     private static bool TryEnter(ref Utf8JsonReader json, ReadOnlySpan<byte> name) => json.ValueTextEquals(name) && json.Read();
 
-    private DateTimeOffset? ReadTime(ref Utf8JsonReader json)
+    private static DateTimeOffset? ReadTime(ref Utf8JsonReader json)
     {
         if (json.TokenType == JsonTokenType.Null)
         {
             return null;
         }
 
-        if (_timeText is null || !json.ValueTextEquals(_timeText))
-        {
-            _timeText = json.GetString();
-            if (!Instant.TryParse(_timeText, out _time))
-            {
-                throw new JsonException($"\"{_timeText}\" is not an RFC 3339 timestamp");
-            }
-        }
-
-        return _time;
+        return TimestampConverter.TryRead(ref json, out DateTimeOffset time)
+            ? time
+            : throw new JsonException($"\"{json.GetString()}\" is not an RFC 3339 timestamp");
     }
 }

@@ -230,14 +230,17 @@ internal sealed class TimestampConverter : JsonConverter<DateTimeOffset>
 
     public static string ToText(DateTimeOffset value) => value.UtcDateTime.ToString(Format, CultureInfo.InvariantCulture);
 
-    public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+    public static bool TryRead(ref Utf8JsonReader reader, out DateTimeOffset time)
     {
         // Each message has timestamps in the nodes' format, which the reader parses without allocating.
         bool isOwnFormat = reader.ValueSpan is { Length: FormattedLength } and [.., (byte)'Z'];
-        return (isOwnFormat && reader.TryGetDateTimeOffset(out DateTimeOffset time)) || Instant.TryParse(reader.GetString(), out time)
+        return (isOwnFormat && reader.TryGetDateTimeOffset(out time)) || Instant.TryParse(reader.GetString(), out time);
+    }
+
+    public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+        TryRead(ref reader, out DateTimeOffset time)
             ? time
             : throw new JsonException("a timestamp must be in RFC 3339 format, such as 2026-01-31T12:00:00Z");
-    }
 
     public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options) =>
         writer.WriteStringValue(ToText(value));

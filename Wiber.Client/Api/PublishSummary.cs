@@ -1,7 +1,6 @@
 using System.Collections;
 using System.Globalization;
 using System.Text.Json;
-using Wiber.Client.Text;
 
 namespace Wiber.Client.Api;
 
@@ -114,7 +113,7 @@ internal sealed class PublishSummary : IReadOnlyList<PublishAnswer>
             }
             else if (TryEnter(ref json, "timestamp"u8))
             {
-                batch = batch with { Timestamp = Instant.TryParse(json.GetString(), out DateTimeOffset time) ? time : null };
+                batch = batch with { Timestamp = TimestampConverter.TryRead(ref json, out DateTimeOffset time) ? time : null };
             }
             else
             {
