@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Kafka.Reading;
 
 namespace Wiber.Kafka.Groups;
 
@@ -12,7 +12,7 @@ internal sealed class MembersEndpoint(KafkaConnection kafka)
 
     public async Task JoinAsync(HttpContext context, string group, string name)
     {
-        GroupJoin wanted = await context.Request.ReadFromJsonAsync(WiberJsonContext.Default.GroupJoin, context.RequestAborted)
+        GroupJoin wanted = await context.Request.ReadFromJsonAsync(DurationFields.AddTo(WiberJsonContext.Default.GroupJoin), context.RequestAborted)
             ?? throw BridgeProblem.Invalid("the request body must be a JSON object, not null");
         await kafka.RequireAnswerAsync();
         if (_members.TryRemove((group, name), out GroupMember? before))
@@ -29,9 +29,9 @@ internal sealed class MembersEndpoint(KafkaConnection kafka)
     {
         GroupHeartbeat said = await context.Request.ReadFromJsonAsync(WiberJsonContext.Default.GroupHeartbeat, context.RequestAborted)
             ?? throw BridgeProblem.Invalid("the request body must be a JSON object, not null");
-        _ = int.TryParse(context.Request.Query["waitMs"], CultureInfo.InvariantCulture, out int waitMs);
+        TimeSpan wait = FetchEndpoint.ReadWait(context.Request.Query);
         GroupMember member = Find(group, name, said.JoinedAt);
-        await WriteAsync(context, await member.BeatAsync(said, TimeSpan.FromMilliseconds(waitMs), context.RequestAborted));
+        await WriteAsync(context, await member.BeatAsync(said, wait, context.RequestAborted));
     }
 
     public async Task LeaveAsync(HttpContext context, string group, string name)

@@ -3,6 +3,7 @@ using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 using Microsoft.Extensions.Primitives;
 using Wiber.Client.Api;
+using Wiber.Client.Text;
 using Wiber.Kafka.Topics;
 
 namespace Wiber.Kafka.Reading;
@@ -77,7 +78,7 @@ internal sealed class FetchEndpoint : IDisposable
         {
             CountMax = ReadNumber(query, "limit", LimitDefault),
             Filter = RecordFilter.Read(query, fromUs: null),
-            Wait = TimeSpan.FromMilliseconds(ReadNumber(query, "waitMs", 0)),
+            Wait = ReadWait(query),
         };
         PartitionRange[] ranges = [.. (await FindStartAsync(partitions, query, since)).Select(each => new PartitionRange(each.Key, each.Value))];
         await FetchAnswerWriter.WriteAsync(context, topic, await _pages.ReadAsync(ranges, limits, context.RequestAborted));
@@ -105,6 +106,10 @@ internal sealed class FetchEndpoint : IDisposable
     }
 
     public void Dispose() => _feeds.Dispose();
+
+    /// <summary>Reads <c>waitMs</c>, which is a number of milliseconds or a duration.</summary>
+    public static TimeSpan ReadWait(IQueryCollection query) => TimeSpan.FromMilliseconds(
+        Quantity.TryParseTime(query["waitMs"].ToString(), out long ms) && ms <= int.MaxValue ? ms : ReadNumber(query, "waitMs", 0));
 
     private static int ReadNumber(IQueryCollection query, string name, int missing) =>
         !query.TryGetValue(name, out StringValues text) ? missing

@@ -132,7 +132,7 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
         topic, WiberJsonContext.Default.TopicDescription, cancellationToken: context.RequestAborted);
 
     private static async Task<T> ReadAsync<T>(HttpContext context, JsonTypeInfo<T> type) =>
-        await context.Request.ReadFromJsonAsync(type, context.RequestAborted) ?? throw BridgeProblem.Invalid(
+        await context.Request.ReadFromJsonAsync(DurationFields.AddTo(type), context.RequestAborted) ?? throw BridgeProblem.Invalid(
             "the request body must be a JSON object, not null");
 
     private static void RefuseOwnSettings(TopicSettings settings)
