@@ -110,7 +110,14 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
             _ => await place.ControlAsync(cancellationToken, "show", "--property=Result", "--value", NameOf(node))
                 .ConfigureAwait(false) != "success",
         };
-        return hasFailed ? $"{NameOf(node)} has failed; see {place.DescribeJournal(NameOf(node))}" : null;
+        if (!hasFailed)
+        {
+            return null;
+        }
+
+        // A start that fails before the node owns its folder leaves the previous record, and reports only to the journal.
+        string recorded = ExitReason.TryRead(node.DataDirectory) is { IsFailure: true } exit ? $" (last recorded error: {exit.Message})" : "";
+        return $"{NameOf(node)} has failed{recorded}; see {place.DescribeJournal(NameOf(node))}";
     }
 
     internal override Task StopAsync(NodeConfig node, CancellationToken cancellationToken) =>

@@ -106,6 +106,19 @@ public sealed class ManagedNodeTests(SingleNode ready) : IClassFixture<SingleNod
     }
 
     [LinuxFact]
+    public async Task A_failed_unit_quotes_the_error_that_its_node_recorded()
+    {
+        using var system = new FakeSystem();
+        SystemdServices services = Define(CreateConfig(system, port: 1), system.UserPlace);
+        NodeConfig node = services.Config.Nodes[0];
+        system.WriteTool("systemctl", "echo failed");
+        Directory.CreateDirectory(Path.Combine(node.DataDirectory, "logs"));
+        ExitReason.Save(node.DataDirectory, new ExitReason(IsFailure: true, "a sync has failed"));
+
+        Assert.Contains("a sync has failed", await services.FindFailureAsync(node, default), StringComparison.Ordinal);
+    }
+
+    [LinuxFact]
     public async Task An_upgrade_succeeds_only_if_a_new_process_runs_the_new_version()
     {
         using var system = new FakeSystem();
