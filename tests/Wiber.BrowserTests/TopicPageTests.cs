@@ -63,7 +63,9 @@ public sealed class TopicPageTests(DashboardFixture fixture) : DashboardTests(fi
         await PressAsync(page, dialog.GetByRole(AriaRole.Button, new() { Name = "Delete topic" }));
         await section.GetByRole(AriaRole.Heading, new() { Name = "Topics", Exact = true, Level = 2 }).WaitForAsync();
         await Assert.ThrowsAsync<WiberApiException>(() => Cluster.Client.GetTopicAsync("invoices"));
-        Assert.Empty(Browser.Complaints);
+
+        // The browser logs the gateway's rejection of "soon".
+        Assert.Contains("status of 422", Assert.Single(Browser.Complaints), StringComparison.Ordinal);
     }
 
     [BrowserFact]
