@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
@@ -130,7 +129,7 @@ public sealed partial class WiberClient
             HttpMethod.Post,
             queue,
             "limit",
-            Encoding.UTF8.GetBytes("{\"maxRunning\":" + maxRunning.ToString(CultureInfo.InvariantCulture) + "}"),
+            JsonSerializer.SerializeToUtf8Bytes(new QueueLimit { MaxRunning = maxRunning }, InternalJsonContext.Default.QueueLimit),
             WiberJsonContext.Default.GroupDescription,
             cancellationToken);
 
@@ -262,8 +261,7 @@ public sealed partial class WiberClient
             }
         }
 
-        byte[] body = Encoding.UTF8.GetBytes(
-            "{\"jobs\":" + JsonSerializer.Serialize(ranges, WiberJsonContext.Default.IReadOnlyListJobRange) + "}");
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(new JobSelection { Jobs = ranges }, InternalJsonContext.Default.JobSelection);
         return SendToQueueAsync(
             HttpMethod.Post, queue, $"jobs/{action}", body, WiberJsonContext.Default.JobPage, wait, cancellationToken);
     }

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Api;
 
@@ -20,16 +21,31 @@ internal sealed record QuotaChange(Dictionary<string, long?>? Quotas, string?[]?
 /// <summary>The body of <c>POST /v1/quotas/{name}/release</c>.</summary>
 internal sealed record QuotaRelease(string?[]? Resources);
 
+/// <summary>The body of a request that limits the running jobs of a queue.</summary>
+internal sealed class QueueLimit
+{
+    public required int MaxRunning { get; init; }
+}
+
+/// <summary>The body of a request about given jobs.</summary>
+internal sealed class JobSelection
+{
+    public required IReadOnlyList<JobRange> Jobs { get; init; }
+}
+
 /// <summary>Serializes the documents of the API that have no public type.</summary>
 [JsonSourceGenerationOptions(
     GenerationMode = JsonSourceGenerationMode.Metadata,
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
-    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    Converters = [typeof(TimestampConverter)])]
 [JsonSerializable(typeof(PeerStatus[]))]
 [JsonSerializable(typeof(ControlResponse))]
 [JsonSerializable(typeof(RewindResponse))]
 [JsonSerializable(typeof(QuotaChange))]
 [JsonSerializable(typeof(QuotaRelease))]
+[JsonSerializable(typeof(QueueLimit))]
+[JsonSerializable(typeof(JobSelection))]
 internal sealed partial class InternalJsonContext : JsonSerializerContext;
 
 /// <summary>Writes nulls, because a resource without a quota has <c>"max": null</c>.</summary>

@@ -53,8 +53,7 @@ public sealed class ShowWiberDashboardCommand : ClusterCommand
             EndsPipeline: true);
         foreach (string line in Enumerate(token => gateway.ReadAsync(failure, Warn, token)))
         {
-            using var listening = JsonDocument.Parse(line);
-            WriteObject(listening.RootElement.GetProperty("url").GetString());
+            WriteObject(JsonSerializer.Deserialize(line, CliJsonContext.Default.GatewayDocument)!.Url);
         }
     }
 }

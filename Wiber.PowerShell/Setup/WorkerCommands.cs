@@ -1,6 +1,6 @@
 using System.Management.Automation;
 using System.Management.Automation.Language;
-using System.Text.Json.Nodes;
+using System.Text.Json;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Diagnostics;
@@ -207,37 +207,38 @@ public sealed class WiberWorker
     internal static readonly Failure Failure = new(
         "WorkerFailed", ErrorCategory.InvalidOperation, "Run Get-WiberWorker, whose Log property locates the worker's output.");
 
-    private readonly JsonNode _status;
+    private readonly WorkerDocument _status;
 
-    internal WiberWorker(string json, bool isForUser) => (_status, User) = (JsonNode.Parse(json)!, isForUser);
+    internal WiberWorker(string json, bool isForUser) =>
+        (_status, User) = (JsonSerializer.Deserialize(json, CliJsonContext.Default.WorkerDocument)!, isForUser);
 
     /// <summary>Gets the name of the worker.</summary>
-    public string Name => (string)_status["name"]!;
+    public string Name => _status.Name;
 
     /// <summary>Gets the name of the service.</summary>
-    public string Service => (string)_status["service"]!;
+    public string Service => _status.Service;
 
     /// <summary>Gets the state: running, starting, stopping, stopped or failed.</summary>
-    public string State => (string)_status["state"]!;
+    public string State => _status.State;
 
     /// <summary>Gets the account that runs the worker, or null for a per-user service.</summary>
-    public string? Account => (string?)_status["account"];
+    public string? Account => _status.Account;
 
     /// <summary>Gets whether the service is a per-user systemd unit.</summary>
     public bool User { get; }
 
     /// <summary>Gets the script, or the wiber run command.</summary>
-    public string Command => (string)_status["command"]!;
+    public string Command => _status.Command;
 
     /// <summary>Gets the working directory.</summary>
-    public string Directory => (string)_status["directory"]!;
+    public string Directory => _status.Directory;
 
     /// <summary>Gets the version of Wiber that installed the worker.</summary>
-    public string? Version => (string?)_status["version"];
+    public string? Version => _status.Version;
 
     /// <summary>Gets the log file, or the command that shows the log.</summary>
-    public string Log => (string)_status["log"]!;
+    public string Log => _status.Log;
 
     /// <summary>Gets the addresses of the cluster.</summary>
-    public string Config => (string)_status["config"]!;
+    public string Config => _status.Config;
 }

@@ -14,11 +14,8 @@ internal sealed record GroupReport(GroupDescription Group, Message? Oldest)
         return new GroupReport(group, await client.FindOldestUnfinishedAsync(group, cancellationToken));
     }
 
-    public string ToJson()
-    {
-        string oldest = Oldest is null ? "null" : JsonLine.Of(new OldestDocument(Oldest.Topic, Oldest.Partition, Oldest.Offset, Oldest.Timestamp));
-        return $"{JsonLine.Of(Group)[..^1]},\"oldestUnfinished\":{oldest}}}";
-    }
+    public string ToJson() =>
+        JsonLine.Of(Group, Oldest is null ? null : new OldestDocument(Oldest.Topic, Oldest.Partition, Oldest.Offset, Oldest.Timestamp));
 
     public IEnumerable<string> ToLines(Palette palette)
     {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
@@ -94,6 +95,13 @@ internal static class JsonLine
 
     public static string Of(GroupDescription group) => Write(group, Api.GroupDescription);
 
+    public static string Of(GroupDescription group, OldestDocument? oldest)
+    {
+        JsonNode json = JsonSerializer.SerializeToNode(group, Api.GroupDescription)!;
+        json["oldestUnfinished"] = oldest is null ? null : JsonSerializer.SerializeToNode(oldest, Tui.OldestDocument);
+        return json.ToJsonString(Api.Options);
+    }
+
     public static string Of(MemberList members) => Write(members, Api.MemberList);
 
     public static string Of(ReloadAnswer answer) => Write(answer, Api.ReloadAnswer);
@@ -147,8 +155,6 @@ internal static class JsonLine
     public static string Of(QueueDocument queue) => Write(queue, Tui.QueueDocument);
 
     public static string Of(QueueListDocument queues) => Write(queues, Tui.QueueListDocument);
-
-    public static string Of(OldestDocument oldest) => Write(oldest, Tui.OldestDocument);
 
     public static string Of(DoctorDocument doctor) => Write(doctor, Tui.DoctorDocument);
 

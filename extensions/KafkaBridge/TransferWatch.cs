@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace Wiber.Kafka;
 
@@ -14,7 +15,7 @@ internal sealed class TransferWatch(TransferWatch? all = null)
     /// <summary>Metadata requests and heartbeats stay below this in an interval.</summary>
     private const int SentBytesMin = 4_096;
 
-    private readonly Dictionary<string, Counters> _brokers = [];
+    private readonly Dictionary<string, BrokerStatistics> _brokers = [];
     private long _queued;
     private long _lastProgress = long.MinValue / 2;
 
@@ -23,22 +24,20 @@ internal sealed class TransferWatch(TransferWatch? all = null)
     /// <summary>Compares a statistics document with the previous one; see STATISTICS.md of librdkafka.</summary>
     public void Read(string statistics)
     {
-        using var document = JsonDocument.Parse(statistics);
-        long queued = document.RootElement.GetProperty("msg_cnt").GetInt64();
+        ClientStatistics client = JsonSerializer.Deserialize(statistics, StatisticsJsonContext.Default.ClientStatistics)!;
+        long queued = client.QueuedMessages;
         bool hasMoved = queued < _queued;
         _queued = queued;
-        foreach (JsonProperty broker in document.RootElement.GetProperty("brokers").EnumerateObject())
+        foreach ((string name, BrokerStatistics now) in client.Brokers)
         {
-            long Field(string name) => broker.Value.GetProperty(name).GetInt64();
-            var now = new Counters(Field("rx"), Field("txbytes"), Field("txretries"));
-            if (_brokers.TryGetValue(broker.Name, out Counters before))
+            if (_brokers.TryGetValue(name, out BrokerStatistics? before))
             {
-                bool isReceiving = Field("rxidle") is >= 0 and < IntervalMs * 1_000 && now.Responses == before.Responses && Field("waitresp_cnt") > 0;
+                bool isReceiving = now.ReceiveIdleUs is >= 0 and < IntervalMs * 1_000 && now.Responses == before.Responses && now.InFlight > 0;
                 bool isSending = queued > 0 && now.SentBytes - before.SentBytes >= SentBytesMin && now.Retries == before.Retries;
                 hasMoved |= isReceiving || isSending;
             }
 
-            _brokers[broker.Name] = now;
+            _brokers[name] = now;
         }
 
         if (hasMoved)
@@ -49,6 +48,18 @@ internal sealed class TransferWatch(TransferWatch? all = null)
     }
 
     private void NoteProgress() => Volatile.Write(ref _lastProgress, Environment.TickCount64);
-
-    private readonly record struct Counters(long Responses, long SentBytes, long Retries);
 }
+
+internal sealed record ClientStatistics(
+    [property: JsonPropertyName("msg_cnt")] long QueuedMessages,
+    [property: JsonPropertyName("brokers")] Dictionary<string, BrokerStatistics> Brokers);
+
+internal sealed record BrokerStatistics(
+    [property: JsonPropertyName("rx")] long Responses,
+    [property: JsonPropertyName("rxidle")] long ReceiveIdleUs,
+    [property: JsonPropertyName("txbytes")] long SentBytes,
+    [property: JsonPropertyName("txretries")] long Retries,
+    [property: JsonPropertyName("waitresp_cnt")] long InFlight);
+
+[JsonSerializable(typeof(ClientStatistics))]
+internal sealed partial class StatisticsJsonContext : JsonSerializerContext;

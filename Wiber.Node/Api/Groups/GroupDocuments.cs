@@ -179,12 +179,6 @@ internal sealed class GroupPartitions(MessageBroker broker, Caller caller)
     public string NameOf(TopicPartition partition) => _names[partition.Topic];
 }
 
-/// <summary>The body of a request that limits the running jobs of a queue.</summary>
-internal sealed class QueueLimit
-{
-    public required int MaxRunning { get; init; }
-}
-
 /// <summary>Reads the bodies of requests about consumer groups. Unknown fields are refused: a misspelt one must not be ignored.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
@@ -197,7 +191,7 @@ internal sealed class QueueLimit
 [JsonSerializable(typeof(GroupAttempt))]
 [JsonSerializable(typeof(GroupReset))]
 [JsonSerializable(typeof(LeaseRequest))]
-[JsonSerializable(typeof(Jobs.JobSelection))]
+[JsonSerializable(typeof(JobSelection))]
 [JsonSerializable(typeof(QueueLimit))]
 [JsonSerializable(typeof(QueuePolicy))]
 internal sealed partial class GroupsJsonContext : JsonSerializerContext;

@@ -165,9 +165,3 @@ internal sealed class JobsEndpoint(
         return problem is null ? partition : throw new ProblemException(problem);
     }
 }
-
-/// <summary>The body of a request about given jobs.</summary>
-internal sealed class JobSelection
-{
-    public required IReadOnlyList<JobRange> Jobs { get; init; }
-}
