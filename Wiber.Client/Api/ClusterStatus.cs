@@ -344,6 +344,12 @@ public sealed record NodeStatus
     /// <summary>Gets the node's uptime in milliseconds.</summary>
     public long UptimeMs { get; init; }
 
+    /// <summary>Gets the time at which the node became the leader, by its host's clock, or null if it is not the leader or is an older node.</summary>
+    public DateTimeOffset? ElectedAt { get; init; }
+
+    /// <summary>Gets the milliseconds from the node's first request for votes to <see cref="ElectedAt"/>, or null if that is null.</summary>
+    public long? ElectionMs { get; init; }
+
     internal PeerStatus[] ReadPeers() => Peers?.Deserialize(InternalJsonContext.Default.PeerStatusArray) ?? [];
 
     /// <summary>Removes the errors and IDs of jobs, which can quote messages, for readers who may not have the token's rights.</summary>

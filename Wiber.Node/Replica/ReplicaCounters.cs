@@ -19,6 +19,8 @@ internal sealed class ReplicaCounters
     private long _elections;
     private long _electionsWon;
     private long _leaderChanges;
+    private long _campaignStarted;
+    private volatile WonElection? _lastWon;
 
     /// <summary>Entries that this node appended as leader for those who proposed them.</summary>
     public long EntriesAppended => Volatile.Read(ref _entriesAppended);
@@ -37,6 +39,8 @@ internal sealed class ReplicaCounters
     /// <summary>How often this node learned of a leader: another one, or one of a later term.</summary>
     public long LeaderChanges => Volatile.Read(ref _leaderChanges);
 
+    public WonElection? LastWon => _lastWon;
+
     public void NoteAppended(PendingProposal proposal)
     {
         Volatile.Write(ref _entriesAppended, _entriesAppended + 1);
@@ -51,6 +55,16 @@ internal sealed class ReplicaCounters
         {
             Volatile.Write(ref _elections, _elections + (change.Role == Role.Candidate ? 1 : 0));
             Volatile.Write(ref _electionsWon, _electionsWon + (change.Role == Role.Leader ? 1 : 0));
+            if (_role is not (Role.PreCandidate or Role.Candidate))
+            {
+                _campaignStarted = Stopwatch.GetTimestamp();
+            }
+
+            if (change.Role == Role.Leader)
+            {
+                _lastWon = new WonElection(change.Term, TimeProvider.System.GetUtcNow(), Stopwatch.GetElapsedTime(_campaignStarted));
+            }
+
             (_role, _term) = (change.Role, change.Term);
         }
 
@@ -61,6 +75,9 @@ internal sealed class ReplicaCounters
         }
     }
 }
+
+/// <summary>An election that this node won. Its duration includes the pre-vote.</summary>
+internal sealed record WonElection(Term Term, DateTimeOffset Time, TimeSpan Duration);
 
 /// <summary>What a loop has done since it started. Written by whoever runs its rounds, one at a time; read by anyone.</summary>
 internal sealed class LoopCounters

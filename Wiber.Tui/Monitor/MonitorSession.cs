@@ -161,7 +161,6 @@ internal sealed class MonitorSession(ClusterConfig config, MonitorOptions option
         Cluster = new ClusterFacts(config.Name, options.ConfigPath, options.AsksFirst, options.IsReadOnly),
         Nodes = [.. config.Nodes.Select(node => new NodeState { Id = node.Id, Url = node.ClientUri })],
         Now = _time.GetUtcNow(),
-        StartedAt = _time.GetUtcNow(),
         Zone = _time.LocalTimeZone,
     };
 

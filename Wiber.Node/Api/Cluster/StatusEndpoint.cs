@@ -40,6 +40,8 @@ internal sealed class StatusEndpoint(
         ReplicaStatus status = loop.Status;
         PeerStatus[] peers = [.. status.Membership.Members.Where(each => each.Id != self).Select(peer => DescribePeer(peer, status))];
         ClusterMember[] retired = retiredPeers.List(status.Membership, Environment.TickCount64);
+        WonElection? lastWon = loop.ReplicaCounters.LastWon;
+        WonElection? election = status.Role == Role.Leader && lastWon?.Term == status.Term ? lastWon : null;
         return new NodeStatus
         {
             Cluster = clusterConfig.Name,
@@ -71,6 +73,8 @@ internal sealed class StatusEndpoint(
             MessageVersion = network.CommonVersion,
             ClusterVersion = broker.ClusterVersion,
             UptimeMs = (long)Stopwatch.GetElapsedTime(_started).TotalMilliseconds,
+            ElectedAt = election?.Time,
+            ElectionMs = (long?)election?.Duration.TotalMilliseconds,
         };
     }
 

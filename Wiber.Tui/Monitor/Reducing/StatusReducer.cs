@@ -12,9 +12,6 @@ namespace Wiber.Tui.Monitor.Reducing;
 /// <summary>What the nodes are found to be.</summary>
 internal static class StatusReducer
 {
-    /// <summary>So long the log of a new leader may take to tell the change with its exact time.</summary>
-    private static readonly TimeSpan LogPatience = TimeSpan.FromSeconds(2);
-
     /// <summary>What is seen so soon after something was done from here came of that.</summary>
     private static readonly TimeSpan OwnDoing = TimeSpan.FromSeconds(2);
 
@@ -35,14 +32,10 @@ internal static class StatusReducer
         next = TellIsolation(next, before, next.Find(polled.Node)!);
         next = TellSlowdown(next, before, next.Find(polled.Node)!);
         next = ReportSkew(next, before, next.Find(polled.Node)!);
-
-        // Who leads when the monitor begins is known at once: a key may take it away within the second.
-        return next.Leadership.Term == 0 ? NoticeLeader(next) : next;
+        return NoticeLeader(next);
     }
 
-    /// <summary>A second has passed: a change of the leader that no log has told is told now.</summary>
-    public static Step Tick(MonitorState state) =>
-        BrowseReducer.Refresh(NoteLatency(IsOverdue(state) ? NoticeLeader(state) : state));
+    public static Step Tick(MonitorState state) => BrowseReducer.Refresh(NoteLatency(state));
 
     /// <summary>Nothing is noted while nothing was committed within the last minute: the screen then has nothing new.</summary>
     private static MonitorState NoteLatency(MonitorState state)
@@ -56,17 +49,14 @@ internal static class StatusReducer
 
     private static MonitorState NoticeLeader(MonitorState state)
     {
-        if (state.Leader is not { Term: { } term } leader)
+        if (state.Leader is not { Status: { } leader })
         {
             return state;
         }
 
-        (LeaderWatch watch, Note? news) = state.Leadership.Lead(leader.Id, term, state.Now, isExact: false);
+        (LeaderWatch watch, Note? news) = state.Leadership.Lead(leader, state.Now);
         return news is null ? state : (state with { Leadership = watch }).TellLeader(news);
     }
-
-    private static bool IsOverdue(MonitorState state) =>
-        state.Leadership.LostBy is null || state.Now - state.Leadership.LostAt > LogPatience;
 
     private static NodeState Apply(NodeState node, MonitorEvent.NodePolled polled, DateTimeOffset now)
     {

@@ -23,7 +23,7 @@ internal readonly record struct LogRow(string Text, int TimeLength, Tone Tone)
 
         // Nearly all lines are of level INF; it says nothing.
         string level = line.Level is "" or "INF" ? "" : line.Level + " ";
-        string text = (state.IsLogBrief ? line.Brief : null) ?? (level + line.Text);
+        string text = level + line.Text;
         Tone tone = ToneOf(line);
         if (!state.WrapsLines)
         {
@@ -38,8 +38,6 @@ internal readonly record struct LogRow(string Text, int TimeLength, Tone Tone)
     {
         "WRN" => Tone.Warning,
         "ERR" or "CRT" => Tone.Bad,
-        _ when line.Text.StartsWith("STATE -> LEADER", StringComparison.Ordinal) => Tone.Good,
-        _ when line.Text.StartsWith("STATE -> ", StringComparison.Ordinal) => Tone.Strong,
         _ => Tone.Plain,
     };
 }

@@ -61,7 +61,9 @@ internal sealed class NodePoller(
                 : await AskAsync(state, cancellationToken);
             await queue.PostAsync(new MonitorEvent.NodePolled(node.Id, state, status, _isUnusable), cancellationToken);
             (NodeProcessState, string?, long?, long?) now = (state, status?.Role, status?.Term, status?.AppliedIndex);
-            same = now == seen ? same + 1 : 0;
+
+            // An action raises the signal, and an election can follow it.
+            same = now == seen && !isRaised ? same + 1 : 0;
             seen = now;
             isRaised = await signal.WaitAsync(same < QuietLooks ? Interval : QuietInterval, cancellationToken);
         }

@@ -1,48 +1,50 @@
 using System.Globalization;
+using Wiber.Client.Api;
 using Wiber.Tui.Formatting;
 
 namespace Wiber.Tui.Monitor.State;
 
 /// <summary>
-/// Follows who leads, and measures how long a change took: from the moment the leader was lost, as the monitor did it itself or
-/// saw it, to the moment the next one said in its log that it leads.
+/// Tracks the leader, and measures a failover: from the moment that the monitor caused or noticed the loss of the leader, to the
+/// election time in the next leader's status.
 /// </summary>
 /// <param name="Leader">Who led last; null before the first.</param>
 /// <param name="Term">In which term.</param>
 /// <param name="LostBy">What took the leader away, such as <c>the kill of n1</c>; null while it leads.</param>
 /// <param name="LostAt">When.</param>
-/// <param name="CampaignedAt">When the first node began to ask for votes since.</param>
-internal sealed record LeaderWatch(
-    string? Leader, long Term, string? LostBy, DateTimeOffset LostAt, DateTimeOffset? CampaignedAt)
+internal sealed record LeaderWatch(string? Leader, long Term, string? LostBy, DateTimeOffset LostAt)
 {
-    public static LeaderWatch Unknown { get; } = new(null, 0, null, DateTimeOffset.MinValue, null);
+    public static LeaderWatch Unknown { get; } = new(null, 0, null, DateTimeOffset.MinValue);
 
     /// <summary>A node that leads is taken away, or is seen to be gone; nothing changes if it is another one.</summary>
     public LeaderWatch Lose(string node, string cause, DateTimeOffset time) =>
-        node == Leader && LostBy is null ? this with { LostBy = cause, LostAt = time, CampaignedAt = null } : this;
+        node == Leader && LostBy is null ? this with { LostBy = cause, LostAt = time } : this;
 
-    /// <summary>A node asks for votes.</summary>
-    public LeaderWatch Campaign(DateTimeOffset time) => this with { CampaignedAt = CampaignedAt ?? time };
-
-    /// <summary>A node says that it leads; of an older term than known already, that is history.</summary>
-    /// <param name="node">The node.</param>
-    /// <param name="term">Its term.</param>
-    /// <param name="time">Since when.</param>
-    /// <param name="isExact">False if the time is only when it was noticed.</param>
-    /// <returns>The watch, and what to tell; null if that is known.</returns>
-    public (LeaderWatch Watch, Note? News) Lead(string node, long term, DateTimeOffset time, bool isExact)
+    /// <summary>Applies a leader's status. The note is null unless its term is new.</summary>
+    public (LeaderWatch Watch, Note? News) Lead(NodeStatus leader, DateTimeOffset now)
     {
-        if (term <= Term)
+        if (leader.Term <= Term)
         {
             return (this, null);
         }
 
-        string lost = LostBy is { } cause ? $", {Took(LostAt, time, isExact)} after {cause}" : "";
-        string elected = CampaignedAt is { } start && isExact ? $" (election {Took(start, time, isExact)})" : "";
-        string text = string.Create(CultureInfo.InvariantCulture, $"{node} leads in term {term}{lost}{elected}");
-        return (new LeaderWatch(node, term, null, time, null), new Note(time, Tone.Good, text));
-    }
+        // The first leader can have been elected days before the monitor started.
+        bool isFirst = Leader is null;
+        DateTimeOffset time = isFirst ? now : leader.ElectedAt ?? now;
+        string text = string.Create(CultureInfo.InvariantCulture, $"{leader.Node} leads in term {leader.Term}");
 
-    private static string Took(DateTimeOffset from, DateTimeOffset to, bool isExact) => string.Create(
-        CultureInfo.InvariantCulture, $"{(isExact ? "" : "about ")}{Math.Max(0, (to - from).TotalMilliseconds):0} ms");
+        // The election can end before the monitor notices the failure.
+        if (LostBy is not null && time >= LostAt)
+        {
+            string about = leader.ElectedAt is null ? "about " : "";
+            text += string.Create(CultureInfo.InvariantCulture, $", {about}{(time - LostAt).TotalMilliseconds:0} ms after {LostBy}");
+        }
+
+        if (!isFirst && leader.ElectionMs is { } electionMs)
+        {
+            text += string.Create(CultureInfo.InvariantCulture, $" (election {electionMs} ms)");
+        }
+
+        return (new LeaderWatch(leader.Node, leader.Term, null, time), new Note(time, Tone.Good, text));
+    }
 }

@@ -13,9 +13,6 @@ internal sealed record LogLine(DateTimeOffset? Time, string Level, string Text)
 
     private const int LevelLength = 3;
 
-    /// <summary>The short form, or null if there is none.</summary>
-    public string? Brief { get; } = BriefLog.Of(Text);
-
     /// <summary>Takes a line apart: <c>2026-11-21T18:40:29.457535Z INF n1: [n1] text</c>.</summary>
     /// <param name="node">Whose log it is: its name is not repeated in every line.</param>
     /// <param name="line">The line.</param>

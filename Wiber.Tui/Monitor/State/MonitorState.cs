@@ -28,9 +28,6 @@ internal sealed record MonitorState
 
     public DateTimeOffset Now { get; init; }
 
-    /// <summary>What is in logs from before is history and no news.</summary>
-    public DateTimeOffset StartedAt { get; init; }
-
     public LeaderWatch Leadership { get; init; } = LeaderWatch.Unknown;
 
     /// <summary>Follows each poll of a node, so that a prompt is more current than <see cref="Problems"/>.</summary>
@@ -93,8 +90,8 @@ internal sealed record MonitorState
 
     public KeyScope Scope => Top?.Scope ?? KeyScope.Logs;
 
-    /// <summary>Whether log lines are shortened and repeats hidden. A filter or a search must show the text that it matched.</summary>
-    public bool IsLogBrief => !IsZoomed && LogFilter is null && LogSearch is null;
+    /// <summary>A filter or a search must show every line that it matched.</summary>
+    public bool HidesLogRepeats => !IsZoomed && LogFilter is null && LogSearch is null;
 
     public NodeState Focused => Nodes[Focus];
 

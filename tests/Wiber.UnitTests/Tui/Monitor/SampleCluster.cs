@@ -28,7 +28,6 @@ internal sealed class SampleCluster
                     i => new NodeState { Id = $"n{i}", Url = new Uri($"http://127.0.0.1:{9100 + i}") }),
             ],
             Now = Start,
-            StartedAt = Start,
         };
     }
 
@@ -83,7 +82,9 @@ internal sealed class SampleCluster
         Dictionary<string, long>? matches = null,
         NodeSlowdown? slowdown = null,
         string? health = null,
-        long clockSkewMs = 0) => Happen(
+        long clockSkewMs = 0,
+        int? electedMsAgo = null,
+        long? electionMs = null) => Happen(
         new MonitorEvent.NodePolled(node, new NodeProcessState(NodeRunState.Up, 4_000 + node[1]), new NodeStatus
         {
             Node = node,
@@ -92,6 +93,8 @@ internal sealed class SampleCluster
             CommitIndex = commit,
             AppliedIndex = applied,
             UptimeMs = 192_000,
+            ElectedAt = electedMsAgo is { } ago ? Now.AddMilliseconds(-ago) : null,
+            ElectionMs = electionMs,
             CommitLatency = role != "leader"
                 ? null
                 : new CommitLatency { P50Ms = 0.914, P99Ms = 12.34, Count = 420, WindowMs = 10_000 },
@@ -135,10 +138,9 @@ internal sealed class SampleCluster
         }
 
         cluster.Log("n1", "STATE -> LEADER (term 1): won the election with 2 of 3 votes");
-        cluster.Log("n2", "LEADER -> n1 at 127.0.0.1:9101 (term 1)");
-        cluster.Log("n3", "LEADER -> n1 at 127.0.0.1:9101 (term 1)");
-        string time = cluster.Now.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.ffffff", System.Globalization.CultureInfo.InvariantCulture);
-        cluster.Happen(new MonitorEvent.LogRead("n3", [$"{time}Z WRN n3: no connection to peer n2: Connection refused"]));
+        cluster.Log("n2", "LEADER -> n1 (term 1)");
+        cluster.Log("n3", "LEADER -> n1 (term 1)");
+        cluster.Log("n3", "n2 is unreachable");
         long total = 0;
         foreach (int count in new[] { 0, 5, 20, 80, 120, 60, 10, 0, 3, 42 })
         {

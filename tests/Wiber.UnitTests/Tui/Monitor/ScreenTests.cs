@@ -23,13 +23,13 @@ public sealed class ScreenTests
             .After(120).Down("n1").Happen(new MonitorEvent.ActionEnded("n1", "n1 killed", false))
             .After(30).Log("n3", "STATE -> PRE-CANDIDATE (term 1): the leader's connection broke")
             .After(64).Log("n3", "STATE -> LEADER (term 2): won the election with 2 of 3 votes")
-            .After(10).Up("n3", "leader", 2).Up("n2", "follower", 2),
+            .After(10).Up("n3", "leader", 2, electedMsAgo: 10, electionMs: 64).Up("n2", "follower", 2),
         ["down"] = cluster => cluster.Down("n1").Down("n2").Down("n3"),
         ["cut"] = cluster => cluster
             .Press('x').Read().Press('y')
             .After(40).Happen(new MonitorEvent.ActionEnded("n1", "n1 is isolated from n2,n3", false))
             .After(400).Log("n2", "STATE -> LEADER (term 2): won the election with 2 of 3 votes")
-            .After(300).Up("n1", "follower", 1, isolatedFrom: ["n2", "n3"]).Up("n2", "leader", 2).Up("n3", "follower", 2),
+            .After(300).Up("n1", "follower", 1, isolatedFrom: ["n2", "n3"]).Up("n2", "leader", 2, electedMsAgo: 300).Up("n3", "follower", 2),
         ["joined"] = cluster => cluster
             .Happen(new MonitorEvent.NodesKnown([.. new[] { "n1", "n2", "n3", "n4" }.Select(
                 id => new KnownNode(id, new Uri($"http://127.0.0.1:910{id[1]}"), IsConfigured: true))]))
@@ -60,13 +60,14 @@ public sealed class ScreenTests
         ["dead-letters"] = cluster => RowActionTests.Open(cluster, 'l'),
         ["repeats"] = cluster => cluster.Log(
                 "n1",
-                "no connection to peer n2 at http://127.0.0.1:10102/: The response ended prematurely. (ResponseEnded)",
+                "n2 is unreachable",
+                "n2 is unreachable",
                 "STATE -> FOLLOWER (term 2): n3 is in term 2",
-                "no connection to peer n2 at http://127.0.0.1:10102/: Connection refused",
-                "connected to peer n2 at http://127.0.0.1:10102/",
-                "no connection to peer n2 at http://127.0.0.1:10102/: Connection refused")
-            .After(50).Happen(new MonitorEvent.Told("an event that overtook the log"))
-            .After(-20).Log("n3", "STATE -> LEADER (term 2): won the election with 2 of 3 votes"),
+                "n2 is connected",
+                "n2 is unreachable")
+            .After(30).Log("n3", "STATE -> LEADER (term 2): won the election with 2 of 3 votes")
+            .After(20).Happen(new MonitorEvent.Told("an event that overtook the log"))
+            .Up("n1", "follower", 2).Up("n2", "follower", 2).Up("n3", "leader", 2, electedMsAgo: 20),
         ["events"] = cluster => cluster.Press('e'),
         ["zoomed-and-filtered"] = cluster => cluster.Press('3', KeyCode.Enter, 'f').Write("leader").Press('T', '/').Write("n1"),
         ["cut-lines"] = cluster => cluster

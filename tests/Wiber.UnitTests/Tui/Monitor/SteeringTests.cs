@@ -105,38 +105,44 @@ public sealed class SteeringTests
     public void A_change_of_the_leader_is_told_with_how_long_it_took()
     {
         SampleCluster cluster = SampleCluster.Running(asksFirst: false).Press('1', 'K')
-            .After(150).Log("n3", "STATE -> PRE-CANDIDATE (term 1): the leader's connection broke")
-            .After(64).Log("n3", "STATE -> LEADER (term 2): won the election with 2 of 3 votes");
+            .After(500).Up("n3", "leader", 2, electedMsAgo: 286, electionMs: 64);
 
         Assert.Equal("n3 leads in term 2, 214 ms after the kill of n1 (election 64 ms)", cluster.State.Notes[^1].Text);
-        Assert.Contains(cluster.Effects, effect => effect is Effect.PollNow);
     }
 
     [Fact]
     public void A_leader_that_is_killed_right_after_the_start_is_told_about_too()
     {
         SampleCluster cluster = new SampleCluster(asksFirst: false).Up("n1", "leader", 1).Press('K')
-            .After(200).Log("n2", "STATE -> LEADER (term 2): won the election with 2 of 3 votes");
+            .After(200).Up("n2", "leader", 2, electedMsAgo: 0);
 
         Assert.Equal("n2 leads in term 2, 200 ms after the kill of n1", cluster.State.Notes[^1].Text);
     }
 
     [Fact]
-    public void A_leader_whose_log_is_elsewhere_is_told_about_roughly()
+    public void A_failover_to_a_leader_without_an_election_time_is_estimated()
     {
         SampleCluster cluster = SampleCluster.Running(asksFirst: false).Press('K').Down("n1")
-            .After(2_500).Up("n2", "leader", 2).Happen(new MonitorEvent.Ticked());
+            .After(2_500).Up("n2", "leader", 2);
 
         Assert.Equal("n2 leads in term 2, about 2500 ms after the kill of n1", cluster.State.Notes[^1].Text);
     }
 
     [Fact]
-    public void What_the_log_says_of_the_past_is_no_news()
+    public void A_failure_that_is_noticed_after_the_election_is_not_measured()
+    {
+        SampleCluster cluster = SampleCluster.Running().Down("n1").Up("n2", "leader", 2, electedMsAgo: 300, electionMs: 4);
+
+        Assert.Equal("n2 leads in term 2 (election 4 ms)", cluster.State.Notes[^1].Text);
+    }
+
+    [Fact]
+    public void A_log_line_does_not_change_the_leader()
     {
         var cluster = new SampleCluster();
         int before = cluster.State.Notes.Count;
 
-        cluster.After(-60_000).Log("n2", "STATE -> LEADER (term 7): won the election with 2 of 3 votes").After(60_000);
+        cluster.Log("n2", "STATE -> LEADER (term 7): won the election with 2 of 3 votes");
 
         Assert.Equal(before, cluster.State.Notes.Count);
     }
@@ -176,7 +182,7 @@ public sealed class SteeringTests
         Assert.Equal(("wiber cut n1", "Disconnect-WiberNode n1"), Texts(cluster));
         cluster.After(10).Happen(new MonitorEvent.ActionEnded("n1", "n1 is isolated from n2,n3", false))
             .After(10).Up("n1", "leader", 1, isolatedFrom: ["n2", "n3"])
-            .After(500).Log("n2", "STATE -> LEADER (term 2): won the election with 2 of 3 votes");
+            .After(500).Up("n2", "leader", 2, electedMsAgo: 0);
         Assert.Equal("n2 leads in term 2, 520 ms after the isolation of n1", cluster.State.Notes[^1].Text);
 
         // The cut was told when it was made; that it is seen afterwards is no news.
