@@ -76,17 +76,18 @@ namespace Wiber.PowerShell.Handlers;
 /// <code>Register-WiberHandler -Problem { $_.Text | Add-Content alerts.txt }</code>
 /// Appends a line to a file for each alert. Replace Add-Content with the command that notifies you.
 /// </example>
-[Cmdlet(VerbsLifecycle.Register, "WiberHandler", SupportsShouldProcess = true, DefaultParameterSetName = nameof(Queue))]
+[Cmdlet(VerbsLifecycle.Register, "WiberHandler", SupportsShouldProcess = true, DefaultParameterSetName = QueueBlock)]
 [OutputType(typeof(WiberHandler))]
 public sealed class RegisterWiberHandlerCommand : ClusterCommand
 {
     private const string GroupFile = "GroupFile";
+    private const string QueueBlock = "Queue";
     private const string QueueFile = "QueueFile";
 
     private ForegroundWorker? _foreground;
 
     /// <summary>Specifies the queue, or with -Group the topic to consume.</summary>
-    [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true, ParameterSetName = nameof(Queue))]
+    [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true, ParameterSetName = QueueBlock)]
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true, ParameterSetName = nameof(Group))]
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true, ParameterSetName = QueueFile)]
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true, ParameterSetName = GroupFile)]
@@ -95,7 +96,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public string Topic { get; set; } = "";
 
     /// <summary>Specifies the script block to run for each message. The message is available as $_.</summary>
-    [Parameter(Mandatory = true, Position = 1, ParameterSetName = nameof(Queue))]
+    [Parameter(Mandatory = true, Position = 1, ParameterSetName = QueueBlock)]
     [Parameter(Mandatory = true, Position = 1, ParameterSetName = nameof(Group))]
     [ValidateNotNull]
     public ScriptBlock ScriptBlock { get; set; } = null!;
@@ -127,7 +128,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     /// variables and modules. A crash fails only that attempt, and a time limit also ends a .NET call. Each attempt costs as much as
     /// Start-Job, runs the -InitializationScript, and receives copies of the $using: variables.
     /// </summary>
-    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = QueueBlock)]
     [Parameter(ParameterSetName = nameof(Group))]
     [Parameter(ParameterSetName = QueueFile)]
     [Parameter(ParameterSetName = GroupFile)]
@@ -160,16 +161,8 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [NoScriptBlock]
     public string Group { get; set; } = "";
 
-    /// <summary>Is rejected with a remedy, because the scripts of installed worker services can still have it.</summary>
-    [Parameter(ParameterSetName = nameof(Queue), DontShow = true)]
-    [Parameter(ParameterSetName = QueueFile, DontShow = true)]
-    [ArgumentCompleter(typeof(NoCompleter))]
-    [ValidateNotNullOrEmpty]
-    [NoScriptBlock]
-    public string? Queue { get; set; }
-
     /// <summary>Specifies where the group starts if it has no committed offset: Earliest or Latest. Default: Earliest.</summary>
-    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = QueueBlock)]
     [Parameter(ParameterSetName = nameof(Group))]
     [Parameter(ParameterSetName = QueueFile)]
     [Parameter(ParameterSetName = GroupFile)]
@@ -178,7 +171,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public object From { get; set; } = FetchStart.Earliest;
 
     /// <summary>Specifies the number of failed attempts after which a message is dead-lettered. Default: unlimited.</summary>
-    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = QueueBlock)]
     [Parameter(ParameterSetName = nameof(Group))]
     [Parameter(ParameterSetName = QueueFile)]
     [Parameter(ParameterSetName = GroupFile)]
@@ -189,7 +182,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     /// Specifies the member name. A handler that rejoins a group with the same name keeps its partitions. A session's second handler
     /// for the same work needs a name. Default: a generated name.
     /// </summary>
-    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = QueueBlock)]
     [Parameter(ParameterSetName = nameof(Group))]
     [Parameter(ParameterSetName = QueueFile)]
     [Parameter(ParameterSetName = GroupFile)]
@@ -201,7 +194,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     /// Specifies the backoff after the first failed attempt, in seconds or as a duration such as 500ms or 2m. The backoff doubles after
     /// each further attempt.
     /// </summary>
-    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = QueueBlock)]
     [Parameter(ParameterSetName = nameof(Group))]
     [Parameter(ParameterSetName = QueueFile)]
     [Parameter(ParameterSetName = GroupFile)]
@@ -211,7 +204,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public object Pause { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Specifies the maximum backoff between two attempts, in seconds or as a duration such as 500ms or 2m.</summary>
-    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = QueueBlock)]
     [Parameter(ParameterSetName = nameof(Group))]
     [Parameter(ParameterSetName = QueueFile)]
     [Parameter(ParameterSetName = GroupFile)]
@@ -235,7 +228,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     /// Specifies after how long without a heartbeat this member's work is reassigned, from 1s to 5m. Running jobs survive an
     /// outage of at least half that time.
     /// </summary>
-    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = QueueBlock)]
     [Parameter(ParameterSetName = nameof(Group))]
     [Parameter(ParameterSetName = QueueFile)]
     [Parameter(ParameterSetName = GroupFile)]
@@ -255,7 +248,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public object ShutdownGrace { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Specifies the dead-letter topic. Default: the topic name followed by .dead.</summary>
-    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = QueueBlock)]
     [Parameter(ParameterSetName = nameof(Group))]
     [Parameter(ParameterSetName = QueueFile)]
     [Parameter(ParameterSetName = GroupFile)]
@@ -267,7 +260,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     /// Specifies how many messages to process concurrently, from 1 to 256, each in a separate runspace. Messages with the same key run
     /// one at a time, in order. The runspaces share the objects of $using: variables.
     /// </summary>
-    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = QueueBlock)]
     [Parameter(ParameterSetName = nameof(Group))]
     [Parameter(ParameterSetName = QueueFile)]
     [Parameter(ParameterSetName = GroupFile)]
@@ -276,7 +269,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     public int Parallel { get; set; } = 1;
 
     /// <summary>Parses text payloads as JSON, even if their sender did not declare a JSON content type. Declared JSON is always parsed.</summary>
-    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = QueueBlock)]
     [Parameter(ParameterSetName = nameof(Group))]
     [Parameter(ParameterSetName = QueueFile)]
     [Parameter(ParameterSetName = GroupFile)]
@@ -286,7 +279,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     /// Stores each job's last attempt in the cluster, even if it fails: its start, duration and host, and up to 512 KiB of output for
     /// Receive-WiberJob.
     /// </summary>
-    [Parameter(ParameterSetName = nameof(Queue))]
+    [Parameter(ParameterSetName = QueueBlock)]
     [Parameter(ParameterSetName = QueueFile)]
     public SwitchParameter KeepOutput { get; set; }
 
@@ -336,14 +329,6 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
         if (Isolated && InProcess)
         {
             throw CommandException.InvalidArgument("-Isolated and -InProcess contradict each other", "Specify only one of them.");
-        }
-
-        if (Queue is not null)
-        {
-            throw CommandException.InvalidArgument(
-                $"a worker names only its queue, as in Register-WiberHandler {Queue} {{ ... }}; if the queue is new, "
-                + Remedies.Declare(Queue, Topic),
-                "Remove -Queue, and specify the queue instead of the topic.");
         }
 
         if (IsQueue && IsSpecified(nameof(From)))

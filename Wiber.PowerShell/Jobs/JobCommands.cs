@@ -60,8 +60,7 @@ public sealed class RestartWiberJobCommand : JobChangeCommand
 /// <remarks>
 /// Pipe in jobs, or the results of Send-WiberMessage -PassThru. The cmdlet shows its progress, and continues through node failures. Each
 /// returned job is Done, Dead, Cancelled or Expired, or Unknown if the queue has no record of it. To wait for a delayed message, use
-/// Get-WiberJob. If the queue has not had a worker yet, the cmdlet waits for one. While jobs are retried, it writes each new error
-/// once as a warning.
+/// Get-WiberJob. While jobs are retried, the cmdlet writes each new error once as a warning.
 ///
 /// With -WholeRun or -Run, it also waits for children and theirs, and returns each run with its counts instead of the jobs. A run
 /// that is not done causes the error RunFailed.

@@ -8,9 +8,6 @@ namespace Wiber.Tui.Verbs;
 /// <summary><c>wiber run</c>: runs a program for each message of a topic, as a member of a consumer group.</summary>
 internal static class RunVerb
 {
-    private const string QueueRemedy =
-        "use wiber queue run QUEUE --stdin -- PROGRAM, and declare a new queue with wiber queue create QUEUE --topic TOPIC";
-
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("run", "Run a program for each message of a topic.", """
@@ -54,9 +51,6 @@ internal static class RunVerb
         {
             Description = "If the group has no committed offset, start with new messages. Default: start with the earliest message.",
         };
-
-        // Installed services of earlier releases have this option. Without it, the parser would take it for the program.
-        var queue = new Option<string?>("--queue") { Hidden = true };
         var payloadFile = new Option<bool>("--payload-file")
         {
             Description = "Pass the payload in a private file that WIBER_MESSAGE_PAYLOAD_FILE names, and leave standard input empty, "
@@ -65,17 +59,12 @@ internal static class RunVerb
         var retries = new RetryArguments();
         verb.Arguments.Add(topic);
         verb.Arguments.Add(program.Program);
-        Array.ForEach<Option>(
-            [membership.Group, .. membership.OfSession, latest, .. program.All, payloadFile, .. retries.All, queue], verb.Options.Add);
+        Array.ForEach<Option>([membership.Group, .. membership.OfSession, latest, .. program.All, payloadFile, .. retries.All], verb.Options.Add);
         verb.Validators.Add(result =>
         {
-            if (result.GetResult(queue) is not null)
+            if (result.GetResult(membership.Group) is null)
             {
-                result.AddError($"wiber run takes no --queue; {QueueRemedy}. To replace a service, run wiber worker install again");
-            }
-            else if (result.GetResult(membership.Group) is null)
-            {
-                result.AddError("--group is missing; for a queue, use wiber queue run QUEUE -- PROGRAM");
+                result.AddError("--group is missing; for a queue, use wiber queue run QUEUE --stdin -- PROGRAM");
             }
         });
         retries.AddRules(verb);

@@ -57,7 +57,7 @@ internal static class WorkerInstallVerb
         // A service runs indefinitely, and has no copy of the Kafka bridge.
         Verb run = RunVerb.Create(runner);
         verb.DefinesJobs = true;
-        run.Options.Where(option => option.Name is not ("--max" or "--kafka" or "--queue")).ToList().ForEach(verb.Options.Add);
+        run.Options.Where(option => option.Name is not ("--max" or "--kafka")).ToList().ForEach(verb.Options.Add);
         run.Arguments.ToList().ForEach(verb.Arguments.Add);
         var queueName = new Option<string?>("--queue") { Description = "The queue, if it is not NAME.", HelpName = "QUEUE" };
         var stdin = new Option<bool>("--stdin") { Description = "In a queue, pass the payload on standard input instead of in a file." };

@@ -52,7 +52,7 @@ Describe 'A queue' {
     It 'can be on a topic of another name, which its workers do not name' {
         { Receive-WiberMessage videos -Queue render -Wait -ManualCommit -ErrorAction Stop } | Should -Throw '*New-WiberQueue render -Topic videos*'
         $null = New-WiberQueue render -Topic videos
-        { Register-WiberHandler videos { } -Queue render -ErrorAction Stop } | Should -Throw '*Register-WiberHandler render {*'
+        { Register-WiberHandler videos { } -ErrorAction Stop } | Should -Throw '*did you mean "render"*'
         (Set-WiberQueue render -MaxRunning 3 -PassThru).MaxRunning | Should -Be 3
         (Register-WiberHandler render { $_.Topic }).Topic | Should -Be videos
         Start-WiberJob render | Receive-WiberJob -Wait -Timeout 60 | Should -Be videos

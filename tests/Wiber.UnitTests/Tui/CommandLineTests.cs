@@ -104,7 +104,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("receive chat --queue q --at-most-once", "--at-most-once requires --group")]
     [InlineData("receive chat --queue q --from latest", "--from does not apply to a queue")]
     [InlineData("receive chat --group g --queue q", "--group and --queue cannot be used together")]
-    [InlineData("run --queue q --pause 2s -- chat true", "use wiber queue run QUEUE --stdin -- PROGRAM")]
+    [InlineData("run chat --queue q --pause 2s -- true", "use wiber queue run QUEUE --stdin -- PROGRAM")]
     [InlineData("run chat -- true", "--group is missing")]
     [InlineData("node", "command")]
     [InlineData("node add", "ID")]
