@@ -63,9 +63,9 @@ internal sealed class GroupMirror(MirrorContext context)
             context.Warn($"queue {group.Group} is limited to {limit} running jobs on the source but not on the target");
         }
 
-        if (group.Jobs?.Policy is not null && onTarget?.Jobs?.Policy is null)
+        if (group.Jobs is not null && onTarget?.Jobs?.Policy is null)
         {
-            context.Warn($"queue {group.Group} has a policy on the source but not on the target; declare it there after the cutover");
+            context.Warn($"queue {group.Group} has no policy on the target; declare it there after the cutover, before you start its workers");
         }
     }
 
