@@ -118,10 +118,12 @@ internal static class MirrorTrial
         return findings;
     }
 
+    /// <summary>Compares offsets, because Kafka does not count messages.</summary>
     private static async Task WaitForCopiesAsync(WiberClient reader, int wanted)
     {
         long start = Stopwatch.GetTimestamp();
-        while ((await reader.GetTopicsAsync()).FirstOrDefault(each => each.Topic == Topic) is not { } topic || topic.MessageCount < wanted)
+        while ((await reader.GetTopicsAsync()).FirstOrDefault(each => each.Topic == Topic) is not { } topic
+            || topic.Partitions.Sum(each => each.EndOffset) < wanted)
         {
             if (Stopwatch.GetElapsedTime(start) > CopyTimeMax)
             {

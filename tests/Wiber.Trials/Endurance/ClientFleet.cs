@@ -53,6 +53,11 @@ internal sealed class ClientFleet(Hosts hosts, EnduranceCluster cluster, Recorde
             CreateScheduleAsync(),
             Task.WhenAll(GreedyTeam.All.Select(team => team.CreateAsync(hosts, cluster))),
             _target.StartAsync());
+
+        // The declaration alters the topic, which the team's token may not do.
+        await cluster.AdminAsync(
+            "queue", "create", Load.Jobs.Group, "--topic", Load.Jobs.Topic, "--attempts", "0", "--pause", "1s", "--longest-pause", "1m",
+            "--time-limit", "0", "--keep-output", "false");
         recorder.Write(Observed.Compacted, Load.Compacted.Topic, 0);
         Expect(Load.Compacted.Reader, Load.Compacted.Topic, Roles.Reader);
         Expect(Load.Jobs.Group, Load.Jobs.Topic, Roles.Workers);

@@ -20,6 +20,7 @@ internal sealed class QueueSteering(TestCluster cluster, string folder)
     private const int Limit = 6;
     private const int PostponeMs = 1_500;
     private const int EndlessMs = 3_600_000;
+    private const int Expiring = 60;
     private const int Unfinished = 40;
     private const long AcknowledgementUs = 5_000_000;
 
@@ -52,19 +53,31 @@ internal sealed class QueueSteering(TestCluster cluster, string folder)
     {
         CheckRecords(history);
         int scheduled = await CheckScheduleAsync(history);
+        await ExpireAsync();
         await _client.PublishAsync(JobPlan.Topic, [.. Enumerable.Repeat(ToMessage(Scheduled, 1), Unfinished)]);
 
         GroupDescription queue = await _client.GetGroupAsync(JobPlan.Group);
         (QueueJobs jobs, long published) = (queue.Jobs!, queue.Partitions.Sum(each => each.EndOffset));
         long[] counts = [jobs.Done, jobs.Dead, jobs.Cancelled, jobs.Expired, jobs.Waiting + jobs.Running + jobs.Retrying];
         int dead = history.DeadLetters.Count;
-        long[] expected = [history.Jobs.Count - dead + scheduled, dead, _cancelledAt.Count, 0, Unfinished];
+        long[] expected = [history.Jobs.Count - dead + scheduled, dead, _cancelledAt.Count, Expiring, Unfinished];
         Console.WriteLine($"{published} published; done + dead + cancelled + expired + unfinished: {string.Join(" + ", counts)}");
         Require(counts.Sum() == published && counts.SequenceEqual(expected), $"the counts should be {string.Join(" + ", expected)}");
         return _findings;
     }
 
     private static OutgoingMessage ToMessage(int number, int ms) => OutgoingMessage.Text(JsonSerializer.Serialize(new Job(number, ms, 0)));
+
+    /// <summary>Retention keeps unfinished jobs, so they expire only if their topic is emptied.</summary>
+    private async Task ExpireAsync()
+    {
+        await _client.PublishAsync(JobPlan.Topic, [.. Enumerable.Repeat(ToMessage(Scheduled, 1), Expiring)]);
+        Uri leader = cluster.Address(await cluster.WaitForLeaderAsync()).ClientUri;
+        using HttpClient http = cluster.CreateHttpClient();
+        using HttpResponseMessage emptied = await http.DeleteAsync(new Uri(leader, $"/v1/topics/{JobPlan.Topic}/messages"));
+        emptied.EnsureSuccessStatusCode();
+        await TestCluster.WaitUntilAsync(async () => (await _client.GetGroupAsync(JobPlan.Group)).Lag == 0, "the jobs to expire");
+    }
 
     private async Task LiftLimitAsync(TimeSpan after)
     {

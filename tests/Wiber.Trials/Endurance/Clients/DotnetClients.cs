@@ -3,7 +3,6 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Consuming;
-using Wiber.Testing;
 using Wiber.Testing.Endurance;
 using Wiber.Testing.Transfers;
 using Wiber.Trials.Transactions;
@@ -58,23 +57,6 @@ internal sealed class DotnetClients(ClientProgram program)
             {
                 Console.WriteLine($"{Recorder.Now} {load.Producer}: {error.Message}");
                 batch = error.Unacknowledged;
-                await Task.Delay(Load.Interval);
-            }
-        }
-    }
-
-    private static async Task DeclareAsync(WiberClient client, Load load)
-    {
-        while (true)
-        {
-            try
-            {
-                await client.EnsureQueueAsync(load.Group, load.Topic);
-                return;
-            }
-            catch (WiberApiException error) when (error.IsTransient)
-            {
-                Console.WriteLine($"{Recorder.Now} {load.Group}: {error.Message}");
                 await Task.Delay(Load.Interval);
             }
         }
@@ -137,11 +119,6 @@ internal sealed class DotnetClients(ClientProgram program)
     {
         using WiberClient client = Connect(load.Group);
         using var recorder = new Recorder(program.Folder, load.Group);
-        if (load == Load.Jobs)
-        {
-            await DeclareAsync(client, load);
-        }
-
         await using GroupConsumer consumer = await GroupConsumer.JoinAsync(
             client, load.Group, new GroupConsumerOptions { Topics = [load.Topic], Queue = load == Load.Jobs, Parallel = 4 });
         await consumer.HandleAsync(async (message, cancellationToken) =>

@@ -37,7 +37,7 @@ Get-ChildItem "$Folder/records/scripts-producer.*" | ForEach-Object { $number +=
 Register-Worker orders @{ Topic = 'shop.orders'; Group = 'shop-orders' }
 $hasQueue = $false
 while ($true) {
-    if (-not $hasQueue -and [IO.File]::Exists("$Folder/upgraded") -and (Get-WiberQueue shop-jobs -ErrorAction Ignore)) {
+    if (-not $hasQueue -and [IO.File]::Exists("$Folder/upgraded")) {
         Register-Worker jobs @{ Topic = 'shop-jobs' }
         $hasQueue = $true
     }
