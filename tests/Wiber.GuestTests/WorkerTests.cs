@@ -24,6 +24,8 @@ public sealed class WorkerTests(Guests guests, ITestOutputHelper output)
             wiber send slow job
             """);
         await guest.EventuallyAsync("cat slow.log");
+        string variable = await guest.RunAsync("sudo grep ^WIBER_CLUSTER_ID= /usr/local/libexec/wiber/wiber-worker-slow/proxy");
+        Assert.Contains($"\"{variable.Split('/')[1]}\"", await guest.RunAsync("cat cluster.toml"), StringComparison.Ordinal);
 
         await guest.RebootAsync();
 

@@ -62,6 +62,27 @@ public sealed partial class RecoveryGuideTests(ITestOutputHelper output)
     }
 
     [NetworkFact]
+    public async Task A_request_for_a_new_cluster_fails_until_the_last_host_has_made_it()
+    {
+        await using var hosts = new GuideHosts();
+        using var shell = new GuideShell(hosts, "sh");
+        await shell.RunAsync(GuidePage.ReadBlocks("production.md", "sh").Peek().Code);
+        await ProductionGuideTests.WaitUntilHealthyAsync(hosts);
+        foreach (string id in (string[])["n1", "n2", "n3"])
+        {
+            await LoseDiskAsync(hosts, id);
+        }
+
+        foreach (string host in (string[])["a.example.org", "b.example.org"])
+        {
+            string printed = await RunAsync(shell, $"ssh {host} wiber up --new-cluster 2>&1 || echo exit code $?");
+            Assert.Matches(@"(?s)no new cluster exists yet.*exit code 3", printed);
+        }
+
+        await RunAsync(shell, "ssh c.example.org wiber up --new-cluster --timeout 60");
+    }
+
+    [NetworkFact]
     public async Task The_first_host_of_a_cluster_that_grew_never_serves_a_second_one()
     {
         await using var hosts = new GuideHosts();
