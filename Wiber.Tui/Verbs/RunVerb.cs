@@ -59,7 +59,8 @@ internal static class RunVerb
         var retries = new RetryArguments();
         verb.Arguments.Add(topic);
         verb.Arguments.Add(program.Program);
-        Array.ForEach<Option>([membership.Group, .. membership.OfSession, latest, .. program.All, payloadFile, .. retries.All], verb.Options.Add);
+        Array.ForEach<Option>(
+            [membership.Group, .. membership.OfSession, latest, .. program.All, payloadFile, .. retries.All], verb.Options.Add);
         verb.Validators.Add(result =>
         {
             if (result.GetResult(membership.Group) is null)
