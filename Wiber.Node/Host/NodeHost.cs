@@ -49,10 +49,12 @@ internal sealed class NodeHost : IAsyncDisposable
         }
         catch (Exception exception) when (ExitCode.Of(exception) is { } exitCode)
         {
-            if (commandLine is { IsService: true, DataRoot: { } root })
+            // No launcher reads the standard error of a Windows service, which may have failed before it opened its folder.
+            // If another node runs there, the record belongs to that node.
+            string? folder = commandLine is { IsService: true, DataRoot: { } root } ? Path.Combine(root, commandLine.Id) : null;
+            if (folder is not null && NodePidFile.TryReadCurrent(folder) is null)
             {
-                // No launcher reads the standard error of a Windows service, which may have failed before it opened its folder.
-                ExitReason.Save(Path.Combine(root, commandLine.Id), new ExitReason(IsFailure: true, exception.Message));
+                ExitReason.Save(folder, new ExitReason(IsFailure: true, exception.Message));
             }
 
             await Console.Error.WriteOrDropAsync(exception.Message + Environment.NewLine);

@@ -27,8 +27,8 @@ internal sealed class RoleLog(NodeAddresses addresses, NodeId self, PeerContacts
 
         if (change.Leader is { } leader && (change.Leader != _leader || change.Term != _term))
         {
-            string place = _members.Find(leader) is { } member ? $" at {addresses.ClientUri(member).Authority}" : "";
-            logger.LogInformation("[{Node}] LEADER -> {Leader}{Place} (term {Term})", self, leader, place, change.Term);
+            string place = _members.Find(leader) is { } member ? $" | at {addresses.ClientUri(member).Authority}" : "";
+            logger.LogInformation("[{Node}] LEADER -> {Leader} (term {Term}){Place}", self, leader, change.Term, place);
         }
 
         (_role, _term, _leader) = (change.Role, change.Term, change.Leader);

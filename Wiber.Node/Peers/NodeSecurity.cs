@@ -59,7 +59,7 @@ internal sealed class NodeSecurity : IAsyncDisposable
         }
 
         logger.LogInformation(
-            "[{Node}] TLS {Tls} | API tokens {Tokens} | peer secret {PeerSecret}",
+            "[{Node}] TLS {Tls}, API tokens {Tokens}, peer secret {PeerSecret}",
             node,
             Tls is null ? "off" : $"on, certificate valid until {Tls.ExpiresAt:yyyy-MM-dd}",
             Tokens is null ? "off" : "on",

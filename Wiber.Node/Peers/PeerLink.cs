@@ -339,7 +339,7 @@ internal sealed class PeerLink : IAsyncDisposable
         using var writer = new PeerFrameWriter(_queue.Reader, stream, _options.Hello, () => Version, _traffic, cancellationToken);
         _failures = _failures.Clear();
         _options.OnFound(address);
-        _logger.LogInformation("connected to peer {Peer} at {Uri}", _options.Hello.To, address.Peers);
+        _logger.LogInformation("{Peer} is connected | at {Uri}", _options.Hello.To, address.Peers);
         await stream.FlushAsync(cancellationToken);
         Confirm();
         await using var control = new ControlStream(_options, _traffic, _http, address.Peers, () => Version);
@@ -364,7 +364,7 @@ internal sealed class PeerLink : IAsyncDisposable
         if (_failures.GetValueOrDefault(place) != reason)
         {
             _failures = _failures.SetItem(place, reason);
-            _logger.LogWarning("no connection to peer {Peer} at {Uri}: {Reason}", _options.Hello.To, place, reason);
+            _logger.LogWarning("{Peer} is unreachable | at {Uri}: {Reason}", _options.Hello.To, place, reason);
         }
     }
 

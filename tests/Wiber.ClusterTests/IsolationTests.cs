@@ -114,7 +114,7 @@ public sealed class IsolationTests
         await cluster.Client.IsolateAsync(cluster.Address(cut).ClientUri);
         await cluster.Node(restarted).KillAsync();
         await cluster.Node(restarted).StartAsync();
-        await cluster.WaitForLogAsync(restarted, $"no connection to peer {cut}");
+        await cluster.WaitForLogAsync(restarted, $"{cut} is unreachable | ");
         Assert.False((await cluster.Client.GetStatusAsync(cluster.Address(restarted).ClientUri)).Peers!.Value.EnumerateArray()
             .Single(peer => peer.GetProperty("id").GetString() == cut).GetProperty("connected").GetBoolean());
 

@@ -68,7 +68,7 @@ internal sealed class ClockLog(string self, ILogger logger)
             _ => "not synchronized",
         };
         logger.LogInformation(
-            "[{Node}] CLOCK -> {State} (term {Reign}): wall clock {Offset} from cluster time, bound {Bound}",
+            "[{Node}] CLOCK -> {State} (term {Reign}) | wall clock {Offset} from cluster time, bound {Bound}",
             self, state, status.Reign, Ms(-status.OffsetUs), status.BoundUs is { } boundUs ? Ms(boundUs) : "unknown");
     }
 

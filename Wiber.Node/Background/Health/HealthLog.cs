@@ -18,7 +18,7 @@ internal sealed class HealthLog(Func<HealthVerdict> judge, ILogger logger) : IBa
 
             // Every start passes through these.
             bool isRoutine = verdict is HealthVerdict.Ok or HealthVerdict.Joining or HealthVerdict.CatchingUp;
-            logger.Log(isRoutine ? LogLevel.Information : LogLevel.Warning, "HEALTH -> {Code}: {Text}", verdict.Code(), verdict.Describe());
+            logger.Log(isRoutine ? LogLevel.Information : LogLevel.Warning, "HEALTH -> {Code} | {Text}", verdict.Code(), verdict.Describe());
         }
 
         return [];

@@ -118,7 +118,7 @@ internal sealed class LogPane(Look look) : Panel(look)
         while (number >= 0 && rows.Count < height && width > 0)
         {
             IReadOnlyList<LogRow> line =
-                state.HidesLogRepeats && node.Log.IsRepeat(number) ? [] : LogRow.Of(node.Log[number], state, node.LogColumn, width);
+                state.IsLogBrief && node.Log.IsRepeat(number) ? [] : LogRow.Of(node.Log[number], state, node.LogColumn, width);
             for (int i = line.Count - 1; i >= 0 && rows.Count < height; i--)
             {
                 rows.Add(line[i]);

@@ -23,7 +23,7 @@ internal readonly record struct LogRow(string Text, int TimeLength, Tone Tone)
 
         // Nearly all lines are of level INF; it says nothing.
         string level = line.Level is "" or "INF" ? "" : line.Level + " ";
-        string text = level + line.Text;
+        string text = (state.IsLogBrief ? line.Brief : null) ?? (level + line.Text);
         Tone tone = ToneOf(line);
         if (!state.WrapsLines)
         {

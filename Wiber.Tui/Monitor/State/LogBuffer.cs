@@ -61,8 +61,28 @@ internal sealed class LogBuffer
         return _matches.Count;
     }
 
-    /// <summary>Whether a line only repeats its predecessor.</summary>
-    public bool IsRepeat(long number) => number > First && this[number - 1].Text == this[number].Text;
+    /// <summary>Whether a line only repeats its predecessor, or the last short form about the same subject.</summary>
+    public bool IsRepeat(long number)
+    {
+        const int LookBackMax = 4;
+        LogLine line = this[number];
+        for (long earlier = number - 1; earlier >= Math.Max(First, number - LookBackMax); earlier--)
+        {
+            LogLine other = this[earlier];
+            if (line.Brief is null)
+            {
+                return other.Text == line.Text;
+            }
+
+            // The first word is the subject, such as a peer. Lines about other subjects can come in between.
+            if (other.Brief?.Split(' ')[0] == line.Brief.Split(' ')[0])
+            {
+                return other.Brief == line.Brief;
+            }
+        }
+
+        return false;
+    }
 
     public void Add(LogLine line)
     {

@@ -13,6 +13,9 @@ internal sealed record LogLine(DateTimeOffset? Time, string Level, string Text)
 
     private const int LevelLength = 3;
 
+    /// <summary>The summary of a line in the format <c>summary | details</c>, or null if the line has no details.</summary>
+    public string? Brief { get; } = Text.Split(" | ", 2) is [var summary, _] ? summary : null;
+
     /// <summary>Takes a line apart: <c>2026-11-21T18:40:29.457535Z INF n1: [n1] text</c>.</summary>
     /// <param name="node">Whose log it is: its name is not repeated in every line.</param>
     /// <param name="line">The line.</param>

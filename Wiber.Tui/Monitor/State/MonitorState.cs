@@ -90,8 +90,8 @@ internal sealed record MonitorState
 
     public KeyScope Scope => Top?.Scope ?? KeyScope.Logs;
 
-    /// <summary>A filter or a search must show every line that it matched.</summary>
-    public bool HidesLogRepeats => !IsZoomed && LogFilter is null && LogSearch is null;
+    /// <summary>Whether log lines are shortened and repeats hidden. A filter or a search must show the text that it matched.</summary>
+    public bool IsLogBrief => !IsZoomed && LogFilter is null && LogSearch is null;
 
     public NodeState Focused => Nodes[Focus];
 

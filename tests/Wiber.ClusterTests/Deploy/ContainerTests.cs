@@ -44,8 +44,8 @@ public sealed class ContainerTests : IDisposable
         SystemCommand.Run(network.ProgramOn("n1", "ip"), "address", "add", "192.0.2.1/32", "dev", "lo");
 
         ClusterRequest.Submit(ClusterConfig.Load(Path.Combine(folder.Path, ClusterConfig.DefaultFileName)).Nodes[0]);
-        await WaitForLogAsync(first, "connected to peer");
-        await WaitForLogAsync(second, "connected to peer");
+        await WaitForLogAsync(first, " is connected | ");
+        await WaitForLogAsync(second, " is connected | ");
 
         static Task WaitForLogAsync(HostProcess node, string text) => TestCluster.WaitUntilAsync(
             () => Task.FromResult(node.Output.Contains(text, StringComparison.Ordinal)), text, () => Task.FromResult(node.Output));

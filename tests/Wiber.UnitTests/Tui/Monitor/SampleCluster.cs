@@ -138,9 +138,10 @@ internal sealed class SampleCluster
         }
 
         cluster.Log("n1", "STATE -> LEADER (term 1): won the election with 2 of 3 votes");
-        cluster.Log("n2", "LEADER -> n1 (term 1)");
-        cluster.Log("n3", "LEADER -> n1 (term 1)");
-        cluster.Log("n3", "n2 is unreachable");
+        cluster.Log("n2", "LEADER -> n1 (term 1) | at 127.0.0.1:9101");
+        cluster.Log("n3", "LEADER -> n1 (term 1) | at 127.0.0.1:9101");
+        string time = cluster.Now.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.ffffff", System.Globalization.CultureInfo.InvariantCulture);
+        cluster.Happen(new MonitorEvent.LogRead("n3", [$"{time}Z WRN n3: n2 is unreachable | at http://127.0.0.1:10102/: Connection refused"]));
         long total = 0;
         foreach (int count in new[] { 0, 5, 20, 80, 120, 60, 10, 0, 3, 42 })
         {

@@ -60,11 +60,11 @@ public sealed class ScreenTests
         ["dead-letters"] = cluster => RowActionTests.Open(cluster, 'l'),
         ["repeats"] = cluster => cluster.Log(
                 "n1",
-                "n2 is unreachable",
-                "n2 is unreachable",
+                "n2 is unreachable | at http://127.0.0.1:10102/: The response ended prematurely. (ResponseEnded)",
                 "STATE -> FOLLOWER (term 2): n3 is in term 2",
-                "n2 is connected",
-                "n2 is unreachable")
+                "n2 is unreachable | at http://127.0.0.1:10102/: Connection refused",
+                "n2 is connected | at http://127.0.0.1:10102/",
+                "n2 is unreachable | at http://127.0.0.1:10102/: Connection refused")
             .After(30).Log("n3", "STATE -> LEADER (term 2): won the election with 2 of 3 votes")
             .After(20).Happen(new MonitorEvent.Told("an event that overtook the log"))
             .Up("n1", "follower", 2).Up("n2", "follower", 2).Up("n3", "leader", 2, electedMsAgo: 20),
