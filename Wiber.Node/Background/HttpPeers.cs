@@ -44,7 +44,7 @@ internal sealed class HttpPeers(
         Send(client.GetDiskAsync(addresses.PeerUri(member), stopping), disk => onEnd(disk?.Node == member.Id.Value ? disk : null));
 
     public void PollDigests(Member member, PeerDigestsRequest request, Action<PeerDigests?> onEnd) =>
-        Send<PeerDigests?>(client.GetDigestsAsync(addresses.PeerUri(member), request, stopping), onEnd);
+        Send(client.GetDigestsAsync(addresses.PeerUri(member), request, stopping), onEnd);
 
     public void MeasureClock(Member member, bool hasWallJumped, Action<(ClockExchange Sample, ClockAnnouncement Announcement)?> onEnd) =>
         Send(_clocks.MeasureAsync(member, hasWallJumped, stopping), onEnd);

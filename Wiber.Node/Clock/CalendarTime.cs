@@ -7,8 +7,6 @@ internal readonly record struct CalendarTime(long Us)
 
     public static CalendarTime operator +(CalendarTime time, TimeSpan span) => new(time.Us + (span.Ticks / TimeSpan.TicksPerMicrosecond));
 
-    public static TimeSpan operator -(CalendarTime left, CalendarTime right) => TimeSpan.FromMicroseconds(left.Us - right.Us);
-
     public static bool operator <(CalendarTime left, CalendarTime right) => left.Us < right.Us;
 
     public static bool operator >(CalendarTime left, CalendarTime right) => left.Us > right.Us;

@@ -35,9 +35,6 @@ internal sealed class ClockDiscipline
         _calendar = new CalendarRule(self);
     }
 
-    /// <summary>The names of the peers that are measured.</summary>
-    public IReadOnlyCollection<string> Peers => _peers.Keys;
-
     /// <summary>Whether there are enough samples of every peer that answers to know its drift, and no step is pending.</summary>
     public bool IsSettled => !_awaitsLeaderStep && _peers.Values.All(peer => !peer.IsReached || peer.Window.Count >= SettledSamples);
 

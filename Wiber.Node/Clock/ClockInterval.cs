@@ -10,8 +10,6 @@ internal readonly record struct ClockInterval(long LowUs, long HighUs)
 
     public static ClockInterval Around(long centerUs, long radiusUs) => new(centerUs - radiusUs, centerUs + radiusUs);
 
-    public bool Contains(long valueUs) => valueUs >= LowUs && valueUs <= HighUs;
-
     public ClockInterval Shift(long byUs) => new(LowUs + byUs, HighUs + byUs);
 
     public ClockInterval Widen(long byUs) => new(LowUs - byUs, HighUs + byUs);

@@ -15,25 +15,30 @@ internal sealed partial class PeerClient
     /// <summary>More than the replicated tokens and a token file have in base64.</summary>
     private const int TokensBytesMax = 16 * 1024 * 1024;
 
-    /// <summary>Requests a node's tokens; null if it does not serve them.</summary>
+    /// <summary>Requests a node's tokens; null if it does not require tokens.</summary>
     /// <exception cref="PeerAnswerException">The node did not respond in time, or the response is invalid.</exception>
-    public Task<PeerTokens?> GetTokensAsync(Uri peer, PeerTokensRequest request, CancellationToken cancellationToken) =>
-        PostAsync(
-        new Uri(peer, TokensPath),
-        JsonSerializer.SerializeToUtf8Bytes(request, PeerTokensJsonContext.Default.PeerTokensRequest),
-        PeerTokensJsonContext.Default.PeerTokens,
-        cancellationToken);
+    public async Task<PeerTokens?> GetTokensAsync(Uri peer, PeerTokensRequest request, CancellationToken cancellationToken)
+    {
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(request, PeerTokensJsonContext.Default.PeerTokensRequest);
+        try
+        {
+            return await PostAsync(new Uri(peer, TokensPath), body, PeerTokensJsonContext.Default.PeerTokens, cancellationToken);
+        }
+        catch (PeerAnswerException error) when (error.InnerException is HttpRequestException { StatusCode: HttpStatusCode.NotFound })
+        {
+            return null;
+        }
+    }
 
-    /// <summary>Has the leader propose a token command; null if it does not serve that.</summary>
+    /// <summary>Has the leader propose a token command.</summary>
     /// <exception cref="PeerAnswerException">The leader did not respond in time; the command may have been applied.</exception>
-    public Task<PeerTokenOutcome?> ChangeTokenAsync(Uri leader, byte[] command, CancellationToken cancellationToken) => PostAsync(
+    public Task<PeerTokenOutcome> ChangeTokenAsync(Uri leader, byte[] command, CancellationToken cancellationToken) => PostAsync(
         new Uri(leader, TokenChangePath),
         JsonSerializer.SerializeToUtf8Bytes(new PeerTokenChange(command), PeerTokensJsonContext.Default.PeerTokenChange),
         PeerTokensJsonContext.Default.PeerTokenOutcome,
         cancellationToken);
 
-    private async Task<T?> PostAsync<T>(Uri uri, byte[] body, JsonTypeInfo<T> type, CancellationToken cancellationToken)
-        where T : class
+    private async Task<T> PostAsync<T>(Uri uri, byte[] body, JsonTypeInfo<T> type, CancellationToken cancellationToken)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(AnswerTimeout);
@@ -44,7 +49,7 @@ internal sealed partial class PeerClient
             using HttpResponseMessage response =
                 await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, timeout.Token);
             await response.Content.LoadIntoBufferAsync(TokensBytesMax, timeout.Token);
-            return response.StatusCode == HttpStatusCode.NotFound ? null : await ReadAsync(response, type, timeout.Token);
+            return await ReadAsync(response, type, timeout.Token);
         }
         catch (Exception exception) when (IsFailure(exception, cancellationToken))
         {

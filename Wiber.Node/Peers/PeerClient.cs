@@ -228,7 +228,7 @@ internal sealed partial class PeerClient : IDisposable
         response.IsSuccessStatusCode
             ? await response.Content.ReadFromJsonAsync(type, cancellationToken) ?? throw new JsonException(
                 "the peer node returned JSON null instead of an object")
-            : throw new HttpRequestException($"the peer node returned HTTP status {(int)response.StatusCode}");
+            : throw new HttpRequestException($"the peer node returned HTTP status {(int)response.StatusCode}", null, response.StatusCode);
 
     private static bool IsFailure(Exception exception, CancellationToken cancellationToken) =>
         exception is not PeerAnswerException && TransportError.IsFailedTry(exception, cancellationToken);

@@ -63,9 +63,6 @@ internal sealed class PeerLink : IAsyncDisposable
             dropped => traffic.NoteFailure(options.Hello.To, dropped));
     }
 
-    /// <summary>Whether a connection is open. It may be silent, see <see cref="IsDelivering"/>.</summary>
-    public bool IsConnected => _isConnected;
-
     /// <summary>Whether data currently flows in both directions.</summary>
     public bool IsDelivering => _isConnected && _options.HasInbound();
 

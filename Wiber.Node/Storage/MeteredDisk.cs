@@ -90,7 +90,6 @@ internal sealed class StorageCounters
     private long _writes;
     private long _syncs;
     private long _bytesWritten;
-    private long _lastSyncUs;
 
     /// <summary>Gathered writes.</summary>
     public long Writes => Volatile.Read(ref _writes);
@@ -103,9 +102,6 @@ internal sealed class StorageCounters
 
     public long BytesWritten => Volatile.Read(ref _bytesWritten);
 
-    /// <summary>How long the last sync of a file or folder took, in microseconds.</summary>
-    public long LastSyncUs => Volatile.Read(ref _lastSyncUs);
-
     public void OnWrite(long bytes)
     {
         Interlocked.Increment(ref _writes);
@@ -115,10 +111,7 @@ internal sealed class StorageCounters
     /// <param name="started">The timestamp of <see cref="Stopwatch"/> at which the sync began.</param>
     public void OnSync(long started)
     {
-        long ticks = Stopwatch.GetTimestamp() - started;
-        long durationUs = (long)TimeSpan.FromSeconds(ticks / (double)Stopwatch.Frequency).TotalMicroseconds;
-        SyncDurations.Record(ticks);
+        SyncDurations.Record(Stopwatch.GetTimestamp() - started);
         Interlocked.Increment(ref _syncs);
-        Volatile.Write(ref _lastSyncUs, durationUs);
     }
 }

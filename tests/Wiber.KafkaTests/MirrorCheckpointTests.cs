@@ -225,7 +225,7 @@ public sealed class MirrorCheckpointTests(MirrorClusters clusters)
         string[] topics = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => clusters.CreateTopicAsync("1")));
         foreach (string topic in topics)
         {
-            await ClusterMirror.PrepareAsync(clusters.SideA(), clusters.SideB(isKafka: true), [topic]);
+            await MirrorClusters.OpenAsync(clusters.SideA(), clusters.SideB(isKafka: true), [topic]);
         }
 
         ClusterMirror mirror = await CopyAsync(clusters.SideA(), clusters.SideB(isKafka: true), topics);
@@ -240,7 +240,7 @@ public sealed class MirrorCheckpointTests(MirrorClusters clusters)
         string topic = await clusters.CreateTopicAsync("1", "2");
         Action<string>? onWarning = null;
         ClusterMirror mirror =
-            await ClusterMirror.PrepareAsync(clusters.SideA(), clusters.SideB(), [topic], text => onWarning?.Invoke(text));
+            await MirrorClusters.OpenAsync(clusters.SideA(), clusters.SideB(), [topic], text => onWarning?.Invoke(text));
         await A.AlterTopicAsync(topic, new TopicSettings { RetentionMessages = 1 });
         await TestCluster.WaitUntilAsync(async () => await TextsAsync(A, topic) == "2", "retention");
         await A.AlterTopicAsync(topic, new TopicSettings { RetentionMessages = 1_000_000 });
@@ -260,7 +260,7 @@ public sealed class MirrorCheckpointTests(MirrorClusters clusters)
     {
         await using TestCluster source = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
         await SendAsync(source.Client, "grown", "1");
-        ClusterMirror mirror = await ClusterMirror.PrepareAsync(new MirrorSide(source.Client, false), clusters.SideB(), []);
+        ClusterMirror mirror = await MirrorClusters.OpenAsync(new MirrorSide(source.Client, false), clusters.SideB(), []);
         using var stop = new CancellationTokenSource();
         Task following = mirror.FollowAsync(stop.Token);
 

@@ -47,10 +47,14 @@ public sealed class MirrorClusters : IAsyncLifetime
         return producer;
     }
 
+    internal static Task<ClusterMirror> OpenAsync(
+        MirrorSide source, MirrorSide target, IReadOnlyList<string> topics, Action<string>? report = null) =>
+        ClusterMirror.OpenAsync(source, target, new MirrorOptions { Topics = topics, Report = report });
+
     /// <summary>Opens a mirror and copies once.</summary>
     internal static async Task<ClusterMirror> CopyAsync(MirrorSide source, MirrorSide target, params string[] topics)
     {
-        ClusterMirror mirror = await ClusterMirror.PrepareAsync(source, target, topics);
+        ClusterMirror mirror = await OpenAsync(source, target, topics);
         await mirror.CopyAsync();
         return mirror;
     }

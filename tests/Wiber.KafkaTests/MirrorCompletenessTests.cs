@@ -120,7 +120,7 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
                 return mirror.Partitions[0].CopiedCount > 0;
             },
             "a waiting message to be copied");
-        await ClusterMirror.PrepareAsync(from, to, ["later"]);
+        await MirrorClusters.OpenAsync(from, to, ["later"]);
         await TestCluster.WaitUntilAsync(async () => await TextsAsync(target.Client, Waiting) == "", "the delivery");
 
         TopicDescription copy = await target.Client.GetTopicAsync("later");

@@ -69,7 +69,7 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
         await using TestCluster other = await TestCluster.StartAsync(nodes: 1, profile: TestProfile.Local);
         using KafkaBridge kafka = await KafkaBridge.StartAsync(new KafkaPlace(nodes.Bootstrap));
         using WiberClient client = kafka.Connect();
-        ClusterMirror mirror = await ClusterMirror.PrepareAsync(new MirrorSide(client, true), new MirrorSide(other.Client, false), [topic]);
+        ClusterMirror mirror = await MirrorClusters.OpenAsync(new MirrorSide(client, true), new MirrorSide(other.Client, false), [topic]);
         await mirror.CopyAsync();
         MirrorCheck check = Assert.Single(await mirror.CheckAsync());
 
@@ -102,7 +102,7 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
 
         using KafkaBridge kafka = await KafkaBridge.StartAsync(new KafkaPlace(nodes.Bootstrap));
         using WiberClient client = kafka.Connect();
-        ClusterMirror mirror = await ClusterMirror.PrepareAsync(new MirrorSide(other.Client, false), new MirrorSide(client, true), [Topic]);
+        ClusterMirror mirror = await MirrorClusters.OpenAsync(new MirrorSide(other.Client, false), new MirrorSide(client, true), [Topic]);
         await mirror.CopyAsync();
 
         Assert.Equal(["done", "early", "late"], (await mirror.CopyGroupsAsync()).Order(StringComparer.Ordinal));
@@ -125,7 +125,7 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
         await nodes.Cluster.Client.CreateTopicAsync(new NewTopic { Topic = Topic, Partitions = 2, MessageBytesMax = 100_000 });
         using KafkaBridge kafka = await KafkaBridge.StartAsync(new KafkaPlace(nodes.Bootstrap));
         using WiberClient client = kafka.Connect();
-        ClusterMirror mirror = await ClusterMirror.PrepareAsync(new MirrorSide(other.Client, false), new MirrorSide(client, true), [Topic]);
+        ClusterMirror mirror = await MirrorClusters.OpenAsync(new MirrorSide(other.Client, false), new MirrorSide(client, true), [Topic]);
 
         // The other partition has nothing to copy, and would be followed for ever.
         WiberApiException error = await Assert.ThrowsAsync<WiberApiException>(
@@ -145,7 +145,7 @@ public sealed class MirrorTests(KafkaNodes nodes) : IClassFixture<KafkaNodes>
         await nodes.Cluster.Client.CreateTopicAsync(new NewTopic { Topic = Topic, Partitions = 1 });
         using KafkaBridge kafka = await KafkaBridge.StartAsync(new KafkaPlace(nodes.Bootstrap));
         using WiberClient client = kafka.Connect();
-        ClusterMirror mirror = await ClusterMirror.PrepareAsync(new MirrorSide(other.Client, false), new MirrorSide(client, true), [Topic]);
+        ClusterMirror mirror = await MirrorClusters.OpenAsync(new MirrorSide(other.Client, false), new MirrorSide(client, true), [Topic]);
 
         Task copying = mirror.CopyAsync();
         while (!copying.IsCompleted)

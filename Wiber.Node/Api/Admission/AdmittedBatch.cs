@@ -60,8 +60,6 @@ internal readonly record struct EncodedBatch(Proposal Proposal, int LargestPaylo
 {
     public ReadOnlySpan<byte> Body => Proposal.Record.Span.Slice(LogRecordHeader.Bytes, Proposal.BodyBytes);
 
-    public int Count => MessageBatchReader.TryOpen(Body, out MessageBatchReader batch, out _) ? batch.Count : 0;
-
     /// <summary>Whether every message has a key. It reads the whole batch.</summary>
     public bool HasAllKeys() =>
         MessageBatchReader.TryOpen(Body, out MessageBatchReader batch, out _)

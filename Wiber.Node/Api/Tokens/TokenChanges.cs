@@ -308,12 +308,10 @@ internal sealed class TokenChanges(
         admission.RequireCommand(caller, command);
         try
         {
-            return await tokenPeers.ForwardAsync(leader, command, aborted) switch
-            {
-                null => throw new ProblemException(TokenProblems.Disabled("the leader")),
-                { Code: { } code } failed => throw new ProblemException(new Problem(failed.Status, code, failed.Detail ?? code)),
-                var outcome => ((ApplyStatus)outcome.Status, new LogIndex(outcome.Index)),
-            };
+            PeerTokenOutcome outcome = await tokenPeers.ForwardAsync(leader, command, aborted);
+            return outcome.Code is { } code
+                ? throw new ProblemException(new Problem(outcome.Status, code, outcome.Detail ?? code))
+                : ((ApplyStatus)outcome.Status, new LogIndex(outcome.Index));
         }
         catch (PeerAnswerException)
         {

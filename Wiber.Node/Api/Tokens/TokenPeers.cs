@@ -25,7 +25,7 @@ internal sealed class TokenPeers(NodeId self, ReplicaLoop loop, NodeAddresses ad
             names.Where(name => name != self.Value).Distinct().Select(name => AskAsync(name, request, cancellationToken)));
 
     /// <inheritdoc cref="PeerClient.ChangeTokenAsync"/>
-    public Task<PeerTokenOutcome?> ForwardAsync(Member leader, TokenCommand command, CancellationToken cancellationToken) =>
+    public Task<PeerTokenOutcome> ForwardAsync(Member leader, TokenCommand command, CancellationToken cancellationToken) =>
         client.ChangeTokenAsync(addresses.PeerUri(leader), command.Encode(), cancellationToken);
 
     private async Task<NodeTokens> AskAsync(string name, PeerTokensRequest request, CancellationToken cancellationToken)

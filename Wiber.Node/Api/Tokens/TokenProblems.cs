@@ -15,10 +15,10 @@ internal static class TokenProblems
         "this node cannot verify the API token until it reaches a majority of the nodes; retry, "
         + "or use an admin token from the node's token file (`wiber token create NAME --role admin --in-file`)");
 
-    public static Problem Disabled(string node = "this node") => new(
+    public static Problem Disabled() => new(
         StatusCodes.Status409Conflict,
         ProblemCode.TokensDisabled,
-        $"{node} does not require tokens; set [security] tokens = \"api-tokens\" in cluster.toml and restart it");
+        "this node does not require tokens; set [security] tokens = \"api-tokens\" in cluster.toml and restart it");
 
     public static Problem Reused() => Problem.InvalidArgument("this token has been used before; generate a new one");
 

@@ -140,7 +140,7 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
             : (int)(offset % partitions));
         if (!_parts.TryGetValue((topic.Name, partition), out DeliveryPart? part))
         {
-            part = new DeliveryPart(topic.Name);
+            part = new DeliveryPart();
             part.Batch.Begin(topic.Name, partition, chosenOutOf: chosen is null ? partitions : 0);
             _parts.Add((topic.Name, partition), part);
         }
@@ -150,10 +150,8 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
 }
 
 /// <summary>Messages that are due for one partition.</summary>
-internal sealed class DeliveryPart(string topic)
+internal sealed class DeliveryPart
 {
-    public string Topic => topic;
-
     public MessageBatchWriter Batch { get; } = new();
 
     /// <summary>Where they waited.</summary>

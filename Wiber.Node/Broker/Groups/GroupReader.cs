@@ -119,8 +119,6 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
         IEnumerable<GroupMember> members, IReadOnlyDictionary<TopicPartition, PartitionOwnership> ownerships, JobQueue? queue)
     {
         ILookup<string, PartitionOwnership> byOwner = ownerships.Values.ToLookup(ownership => ownership.Owner);
-        ILookup<string?, PartitionOwnership> byTarget =
-            ownerships.Values.Where(ownership => ownership.IsRevoking).ToLookup(ownership => ownership.Target);
         return
         [
             .. members
@@ -128,8 +126,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
                 .Select(member => new MemberDescription(
                     member,
                     byOwner[member.Name].Count(),
-                    byOwner[member.Name].Count(ownership => ownership.IsRevoking),
-                    byTarget[member.Name].Count())
+                    byOwner[member.Name].Count(ownership => ownership.IsRevoking))
                 {
                     RunningCount = queue?.FindHeld(member.Name)?.Count ?? 0,
                 }),
@@ -325,8 +322,7 @@ internal sealed record MemberAssignment(GroupMember Member, long Generation, IRe
 /// <param name="Member">Who it is.</param>
 /// <param name="PartitionCount">Partitions that it consumes.</param>
 /// <param name="RevokingCount">How many of them it is to let go of.</param>
-/// <param name="PendingCount">Partitions that it gets when others let go of them.</param>
-internal sealed record MemberDescription(GroupMember Member, int PartitionCount, int RevokingCount, int PendingCount)
+internal sealed record MemberDescription(GroupMember Member, int PartitionCount, int RevokingCount)
 {
     /// <summary>The jobs that a queue's member holds.</summary>
     public int RunningCount { get; init; }

@@ -78,10 +78,7 @@ internal sealed record TopicReadResult
 /// <param name="FirstOffset">The first message that the partition has.</param>
 /// <param name="EndOffset">The offset of the message that comes next to the partition.</param>
 internal sealed record ReadResult(
-    ReadStatus Status, IReadOnlyList<StoredMessage> Messages, long NextOffset, long FirstOffset, long EndOffset)
-{
-    internal static ReadResult NotFound(ReadStatus status) => new(status, [], 0, 0, 0);
-}
+    ReadStatus Status, IReadOnlyList<StoredMessage> Messages, long NextOffset, long FirstOffset, long EndOffset);
 
 /// <summary>Whether a read found its partition.</summary>
 internal enum ReadStatus

@@ -148,10 +148,6 @@ internal sealed record BrokerState(
     GroupRows Groups,
     IReadOnlyList<LiveBlockRow> LiveBlocks)
 {
-    /// <summary>The state before the first entry.</summary>
-    public static readonly BrokerState Empty = new(
-        LogHash.Start, Broker.ClusterVersion.First, 0, default, 0, [], [], [], [], [], [], default, [], GroupRows.Empty, []);
-
     public IReadOnlyList<TransactionRow> Transactions { get; init; } = [];
 
     /// <summary>The API tokens.</summary>

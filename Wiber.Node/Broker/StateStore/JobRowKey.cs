@@ -8,8 +8,6 @@ namespace Wiber.Node.Broker.StateStore;
 /// <param name="Tie">Orders those with the same <paramref name="Order"/>.</param>
 internal readonly record struct JobRowKey(long Owner, int Index, long Scope, long Order, long Tie)
 {
-    public static Comparer<JobRowKey> Comparer { get; } = Comparer<JobRowKey>.Create(static (x, y) => Compare(x, y));
-
     /// <summary>The lowest key of the scope.</summary>
     public JobRowKey First => this with { Order = long.MinValue, Tie = 0 };
 

@@ -18,14 +18,8 @@ internal static class ClusterConfigTemplate
 
     private static readonly string[] Numbers = ["one", "two", "three", "four", "five", "six", "seven", "eight", "nine"];
 
-    /// <summary>Returns a configuration for 1 to 9 nodes on consecutive ports, starting with n1 on port 9101.</summary>
-    public static string Write(int nodeCount) => Write(nodeCount, FirstPort);
-
-    /// <summary>Returns a configuration for nodes on consecutive ports, starting at the specified port.</summary>
-    public static string Write(int nodeCount, int firstPort) => Write(nodeCount, firstPort, firstKafkaPort: null);
-
     /// <summary>
-    /// Returns a configuration for nodes on consecutive ports, with consecutive Kafka ports if a first Kafka port is specified.
+    /// Returns a configuration for 1 to 9 nodes on consecutive ports, with consecutive Kafka ports if a first Kafka port is specified.
     /// </summary>
     public static string Write(int nodeCount, int firstPort, int? firstKafkaPort)
     {
@@ -64,11 +58,6 @@ internal static class ClusterConfigTemplate
 
         return text.ToString().ReplaceLineEndings("\n");
     }
-
-    /// <summary>
-    /// Describes the client ports of a generated configuration, with the reason if they differ from the defaults.
-    /// </summary>
-    public static string DescribePorts(int nodeCount, int firstPort) => DescribePorts(nodeCount, firstPort, firstKafkaPort: null);
 
     /// <summary>
     /// Describes the client ports and any Kafka ports of a generated configuration, with the reason if they differ from the

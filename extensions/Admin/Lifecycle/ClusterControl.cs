@@ -170,23 +170,6 @@ internal sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? o
     }
 
     /// <summary>
-    /// Stops the processes on this machine: the followers concurrently and the leader last, so that no election starts during
-    /// shutdown. A node without a local process is reported as down; see <see cref="StopEverywhereAsync"/>.
-    /// </summary>
-    /// <param name="leader">The ID of the leader, or null.</param>
-    /// <param name="cancellationToken">The token to cancel the operation. Nodes that have not been signaled keep running.</param>
-    public async Task<IReadOnlyList<StoppedNode>> StopAsync(string? leader, CancellationToken cancellationToken)
-    {
-        var stopped = new List<StoppedNode>(config.Nodes.Count);
-        foreach (IEnumerable<NodeConfig> group in OrderToStop(leader))
-        {
-            stopped.AddRange(await Task.WhenAll(group.Select(node => StopAsync(node, cancellationToken))).ConfigureAwait(false));
-        }
-
-        return stopped;
-    }
-
-    /// <summary>
     /// Polls until a leader has committed an entry and applied all committed entries, and the running members know the
     /// membership.
     /// </summary>
@@ -212,15 +195,15 @@ internal sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? o
         }
     }
 
-    private IEnumerable<IEnumerable<NodeConfig>> OrderToStop(string? leader) =>
-        config.Nodes.GroupBy(node => node.Id == leader).OrderBy(group => group.Key);
-
-    /// <summary>A load balancer may pick any node for each request, so concurrent stops would break each other's route.</summary>
+    /// <summary>
+    /// The followers stop concurrently and the leader last, so that no election starts. A load balancer may pick any node for each
+    /// request, so through one, concurrent stops would break each other's route.
+    /// </summary>
     private IEnumerable<IEnumerable<NodeConfig>> OrderToStop(WiberClient client, string? leader)
     {
         HashSet<string> entries = [.. config.Nodes.Select(client.FindEntryMember).OfType<string>()];
         return entries.Count == 0
-            ? OrderToStop(leader)
+            ? config.Nodes.GroupBy(node => node.Id == leader).OrderBy(group => group.Key)
             : config.Nodes.OrderBy(node => (entries.Contains(node.Id), node.Id == leader)).Chunk(1);
     }
 
@@ -268,9 +251,6 @@ internal sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? o
             File.Open(request, FileMode.CreateNew).Dispose();
         }
     }
-
-    private async Task<StoppedNode> StopAsync(NodeConfig node, CancellationToken cancellationToken) =>
-        new(node, await new NodeProcess(config, node, options).StopAsync(cancellationToken).ConfigureAwait(false));
 }
 
 /// <summary>Waits until a cluster is ready.</summary>

@@ -43,24 +43,6 @@ internal sealed class ClusterMirror
     /// <summary>Gets the warnings so far. They name what is not copied, and what will behave differently on the target.</summary>
     public IReadOnlyList<string> Warnings => _context.Warnings;
 
-    /// <summary>Creates the topics that are missing on the target, and determines where an earlier run stopped.</summary>
-    /// <param name="source">The source cluster.</param>
-    /// <param name="target">The target cluster.</param>
-    /// <param name="topics">The topics to mirror, or an empty list for all.</param>
-    /// <param name="report">A callback that receives warnings and messages about delays, or null.</param>
-    /// <param name="cancellationToken">The token to cancel the operation.</param>
-    /// <exception cref="WiberApiException">See <see cref="OpenAsync"/>.</exception>
-    public static Task<ClusterMirror> PrepareAsync(
-        MirrorSide source,
-        MirrorSide target,
-        IReadOnlyList<string> topics,
-        Action<string>? report = null,
-        CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(topics);
-        return OpenAsync(source, target, new MirrorOptions { Topics = topics, Report = report }, cancellationToken);
-    }
-
     /// <summary>
     /// Creates the topics that are missing on the target, fences any other mirror of them, and determines where it stopped.
     /// </summary>

@@ -94,7 +94,7 @@ internal static class FreePorts
     /// </summary>
     /// <param name="configPath">The path of the file to write.</param>
     /// <param name="nodeCount">The number of nodes.</param>
-    /// <returns>The port of n1, for <see cref="ClusterConfigTemplate.Write(int, int)"/>.</returns>
+    /// <returns>The port of n1, for <see cref="ClusterConfigTemplate.Write"/>.</returns>
     public static int ChooseFirst(string configPath, int nodeCount) =>
         FindRunning(configPath, nodeCount) is var (node, url)
             ? new Uri(url).Port - node

@@ -143,7 +143,7 @@ internal sealed class EverydayCluster : IAsyncDisposable
         await (_gateway?.DisposeAsync() ?? default);
         Client.Dispose();
         _ending.Dispose();
-        await new ClusterControl(_config).StopAsync(null, CancellationToken.None);
+        await Task.WhenAll(_config.Nodes.Select(node => new NodeProcess(_config, node).StopAsync(CancellationToken.None)));
     }
 
     private static string ReadToken(string folder, ClusterConfig config)

@@ -24,9 +24,6 @@ internal sealed partial class JobQueue
     /// <summary>In no particular order.</summary>
     public IEnumerable<Job> All => _jobs.Values;
 
-    /// <summary>In no particular order.</summary>
-    public IEnumerable<Job> Held => _byHolder.Values.SelectMany(held => held);
-
     /// <summary>The member with the fewest jobs among those that hold any, or null.</summary>
     public string? LeastBusyHolder =>
         _byHolder.OrderBy(held => held.Value.Count).ThenBy(held => held.Key, StringComparer.Ordinal).FirstOrDefault().Key;

@@ -31,8 +31,7 @@ public sealed class GroupReadTests
 
         Assert.Equal(("g", GroupPhase.Rebalancing, 2), (group.Name, group.Phase, group.Generation));
         Assert.Equal(["a", "b"], group.Members.Select(member => member.Member.Name));
-        Assert.Equal([(0, 0, 2), (5, 2, 0)], group.Members.Select(
-            member => (member.PartitionCount, member.RevokingCount, member.PendingCount)));
+        Assert.Equal([(0, 0), (5, 2)], group.Members.Select(member => (member.PartitionCount, member.RevokingCount)));
         Assert.Equal(
             ("client of b", 10_000, joinedAt),
             (group.Members[1].Member.Client, group.Members[1].Member.SessionTimeoutMs, group.Members[1].Member.JoinedAt));

@@ -15,7 +15,7 @@ public sealed class ClusterConfigTemplateTests
         try
         {
             string path = Path.Combine(directory, "cluster.toml");
-            File.WriteAllText(path, ClusterConfigTemplate.Write(count));
+            File.WriteAllText(path, ClusterConfigTemplate.Write(count, ClusterConfigTemplate.FirstPort, null));
 
             ClusterConfig config = ClusterConfig.Load(path);
 
@@ -35,8 +35,8 @@ public sealed class ClusterConfigTemplateTests
     [InlineData(1, 9102, "port 9102, because port 9101 is in use")]
     public void It_says_which_ports_it_has_and_why(int count, int first, string said)
     {
-        Assert.Equal(said, ClusterConfigTemplate.DescribePorts(count, first));
-        Assert.Contains($"port = {first + count - 1}", ClusterConfigTemplate.Write(count, first), StringComparison.Ordinal);
+        Assert.Equal(said, ClusterConfigTemplate.DescribePorts(count, first, null));
+        Assert.Contains($"port = {first + count - 1}", ClusterConfigTemplate.Write(count, first, null), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -45,7 +45,7 @@ public sealed class ClusterConfigTemplateTests
         ClusterConfig config = ClusterConfigReader.Parse(ClusterConfigTemplate.Write(3, 9101, 9092), "cluster.toml", "/cluster.toml");
 
         Assert.Equal("127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094", KafkaAddress.BootstrapOf(config.Nodes));
-        Assert.DoesNotContain("kafka", ClusterConfigTemplate.Write(3, 9101), StringComparison.OrdinalIgnoreCase);
+        Assert.DoesNotContain("kafka", ClusterConfigTemplate.Write(3, 9101, null), StringComparison.OrdinalIgnoreCase);
         Assert.Equal(
             "ports 9101 to 9103; for Kafka clients ports 9092 to 9094", ClusterConfigTemplate.DescribePorts(3, 9101, 9092));
         Assert.Equal(
@@ -56,5 +56,5 @@ public sealed class ClusterConfigTemplateTests
     [InlineData(0)]
     [InlineData(ClusterConfig.NodesMax + 1)]
     public void It_is_for_one_to_nine_nodes(int count) =>
-        Assert.Throws<ArgumentOutOfRangeException>(() => ClusterConfigTemplate.Write(count));
+        Assert.Throws<ArgumentOutOfRangeException>(() => ClusterConfigTemplate.Write(count, ClusterConfigTemplate.FirstPort, null));
 }

@@ -76,7 +76,7 @@ export function actionLabel(name) {
  * @param {string} name
  * @returns {Record<string, import('../core/commands.js').Commands>}
  */
-export function nodeCommands(id, name) {
+function nodeCommands(id, name) {
   const { label, cmdlet, isVerb, back } = nodeActions[name];
   return {
     [`${label} ${id}`]: {

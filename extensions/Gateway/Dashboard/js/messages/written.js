@@ -60,7 +60,7 @@ export function membersOf(json) {
  * @param {string} json
  * @param {string} name
  */
-export function memberOf(json, name) {
+function memberOf(json, name) {
   return membersOf(json).findLast(member => JSON.parse(member.name) === name)?.value;
 }
 
