@@ -37,8 +37,9 @@ internal sealed class CopyCensus(IReadOnlyList<SimulatedNode> nodes, SafetyCheck
     public static bool CountsForElection(IEnumerable<Membership> inForce, string node, bool isUp) =>
         inForce.Any(members => members.FindName(node) is { } member && (isUp || member.Role != MemberRole.Learner));
 
-    /// <summary>Whether no member has an intact copy of an entry, except for learners that do not serve.</summary>
-    public bool IsLost(LogEnd entry) => FindLost([entry], node => CountsForElection(checker.MembershipsInForce, node.Name, node.IsUp)).Any();
+    /// <summary>Whether no member has an intact copy of an entry, except for learners that were down at a term's election.</summary>
+    public bool IsLost(LogEnd entry, Term term) =>
+        FindLost([entry], node => CountsForElection(checker.MembershipsInForce, node.Name, checker.WasUpAtElection(node.Name, term))).Any();
 
     /// <summary>Checks that a start or a repair has left a copy of each committed entry that the node had.</summary>
     public void CheckKept(SimulatedNode node, IEnumerable<LogEnd> before)

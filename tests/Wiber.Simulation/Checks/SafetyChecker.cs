@@ -12,10 +12,12 @@ namespace Wiber.Simulation.Checks;
 /// </summary>
 /// <param name="model">What the entries should come to.</param>
 /// <param name="nowUs">True time.</param>
-internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
+/// <param name="listUp">The names of the nodes that are up.</param>
+internal sealed class SafetyChecker(LogModel model, Func<long> nowUs, Func<IEnumerable<string>> listUp)
 {
     private readonly Dictionary<NodeId, DurableRecord> _media = [];
     private readonly HashSet<(Term Term, NodeId Node)> _leaders = [];
+    private readonly Dictionary<Term, string[]> _upAtElection = [];
     private readonly Dictionary<(NodeId Node, Term Term), NodeId> _votes = [];
     private readonly Dictionary<(LogIndex Index, Term Term), uint> _entries = [];
     private readonly HashSet<(LogIndex Index, Term Term)> _unknown = [];
@@ -45,6 +47,8 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
 
     /// <summary>A blind vote for a candidate that lost explains nothing.</summary>
     public string? FindBlindSupport(Term term) => Blind.Find(term);
+
+    public bool WasUpAtElection(string node, Term term) => _upAtElection.GetValueOrDefault(term, []).Contains(node);
 
     /// <summary>How many changes of members are committed.</summary>
     public int MembershipChanges => _members.Changes;
@@ -99,7 +103,7 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
         if (core.Role == Role.Leader)
         {
             // A leader's first entry can already conflict, before its round has ended.
-            Blind.Led(core.CurrentTerm, node);
+            NoteLeader(core.CurrentTerm, node);
         }
 
         if (batch.Reset is { } reset)
@@ -314,10 +318,19 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs)
         return new ForkException(message, new LogLink(other.Index, term, checksum), other, [leaderTerm, committedIn]);
     }
 
+    private void NoteLeader(Term term, NodeId node)
+    {
+        Blind.Led(term, node);
+        if (!_upAtElection.ContainsKey(term))
+        {
+            _upAtElection[term] = [.. listUp()];
+        }
+    }
+
     private void Lead(NodeId node, RaftCore core)
     {
         Term term = core.CurrentTerm;
-        Blind.Led(term, node);
+        NoteLeader(term, node);
         if (!_leaders.Add((term, node)))
         {
             return;

@@ -62,6 +62,9 @@ internal sealed class LoadPlan
     /// <summary>Whether this is the cluster of the <see cref="Faults.ClockDrill"/>, which is its only client.</summary>
     public bool SynchronizesClocks { get; init; }
 
+    /// <summary>The number of topics of a queue that release 0.8.0 created without a policy; 0 if a declaration creates the queue.</summary>
+    public int StoredQueueTopics { get; init; }
+
     /// <inheritdoc cref="Node.Broker.Model.JobBounds"/>
     public JobBounds JobBounds { get; init; } = JobBounds.Default;
 

@@ -19,7 +19,7 @@ namespace Wiber.Simulation.Clients;
 
 /// <summary>
 /// A worker of the queue. It leases jobs and acknowledges, fails, postpones or releases them, repeats requests whose outcome is
-/// unknown, falls silent, crashes and leaves. It also pauses and limits the queue, and cancels and retries jobs.
+/// unknown, falls silent, crashes and leaves. It also declares, pauses and limits the queue, and cancels and retries jobs.
 /// </summary>
 internal sealed class QueueWorker
 {
@@ -44,6 +44,7 @@ internal sealed class QueueWorker
     private int _attempts;
     private int _records;
     private bool _isPaused;
+    private bool _wasRejected;
     private long _nextUs;
     private int _crashesLeft = 3;
 
@@ -88,7 +89,14 @@ internal sealed class QueueWorker
             return;
         }
 
-        if (_random.Next(40) == 0 && leader.Core.Role == Role.Leader)
+        // A worker reads the topics of its queue, but one of release 0.8.0 named its own.
+        string[] known = leader.Broker.Jobs.ListTopics(Group);
+        string[] topics = known is [] || _world.JoinsCreateQueue ? _topics : known;
+
+        // The declaration of a missing queue mostly follows the publishers, whose topics have more varied settings.
+        bool isMissing = _wasRejected && known is [] && leader.Broker.FindTopic(_topics[0]) is not null;
+        _wasRejected = false;
+        if ((isMissing || _random.Next(40) == 0) && leader.Core.Role == Role.Leader)
         {
             leader.Do(leader.Life, () => Declare(leader));
         }
@@ -100,7 +108,7 @@ internal sealed class QueueWorker
                 return;
             }
 
-            (_unconfirmed, _attempts) = (Choose(), 0);
+            (_unconfirmed, _attempts) = (Choose(topics), 0);
         }
 
         int waitMs = _random.Next(2) * _random.Next(500);
@@ -122,11 +130,14 @@ internal sealed class QueueWorker
             StartWithinMs = backoff.FirstMs % 2 == 0 ? QueueModel.StartWithinMs : 0,
         })
         {
+            Topic = _topics[0],
+            RunsExisting = true,
             RetentionMs = _random.Next(3) == 0 ? null : _random.Next(_random.Next(2) == 0 ? 2_000 : 20_000),
         };
 
-        // A new queue would be declared on a topic of its own name, to which no client publishes.
-        IEnumerable<QueueStep> steps = leader.Broker.Groups.DescribeGroup(Group) is { Members.Count: > 0 } ? declaration.Run() : [];
+        // A stored queue must begin with a join.
+        bool awaitsJoin = _world.JoinsCreateQueue && leader.Broker.Groups.DescribeGroup(Group) is not { Members.Count: > 0 };
+        IEnumerable<QueueStep> steps = awaitsJoin ? [] : declaration.Run();
         new SimulatedSteps(_world, leader, $"{_member} of {Group}").Run(
             steps, _ => _world.Tally.Add("declarations", declaration.Status == GroupStatus.Steered ? 1 : 0));
     }
@@ -147,9 +158,10 @@ internal sealed class QueueWorker
 
     private Func<Attempt?> Propose(SimulatedNode node)
     {
-        var pending = new PendingProposal(Proposal.Of(EntryKind.Command, JobMutants.Change(_world.Mutant, _unconfirmed!).Encode()));
-        _receive = () => Receive(pending.Task.Result.Outcome!);
-        return _client.Propose(node, [pending]);
+        var pending = new RejectableProposal(Proposal.Of(EntryKind.Command, JobMutants.Change(_world.Mutant, _unconfirmed!).Encode()));
+        _receive = () => Receive(pending);
+        Func<Attempt?> poll = _client.Propose(node, [pending]);
+        return () => pending.IsRejected ? SimulatedTransport.Success : poll();
     }
 
     private Func<Attempt?> Lease(SimulatedNode node, ExchangeJobs exchange, int waitMs)
@@ -175,7 +187,7 @@ internal sealed class QueueWorker
             : _client.Redirect(node.Leader);
     }
 
-    private GroupCommand Choose()
+    private GroupCommand Choose(string[] topics)
     {
         // Crashes come in series, as with a job that kills its worker.
         int choice = _user.StopsWorkers ? 1 : _held.Count > 0 && _crashesLeft > 0 && _random.Next(2) == 0 ? 0 : _random.Next(60);
@@ -187,7 +199,7 @@ internal sealed class QueueWorker
             _joinedAt = LogIndex.Zero;
             return choice == 1 && ended != LogIndex.Zero
                 ? new LeaveGroup(Group, _member, ended, LeaveReason.Left)
-                : new JoinGroup(Group, _member, "", _random.Next(2_000, 5_000), _topics) { IsQueue = true };
+                : new JoinGroup(Group, _member, "", _random.Next(2_000, 5_000), topics) { IsQueue = true };
         }
 
         if (choice == 2 || (_isPaused && choice < 30))
@@ -252,6 +264,18 @@ internal sealed class QueueWorker
         }
     }
 
+    private void Receive(RejectableProposal pending)
+    {
+        if (pending.IsRejected)
+        {
+            (_joinedAt, _unconfirmed, _wasRejected) = (LogIndex.Zero, null, true);
+        }
+        else
+        {
+            Receive(pending.Task.Result.Outcome!);
+        }
+    }
+
     private void Receive(ApplyOutcome outcome)
     {
         _world.Oracle.Told($"{_member} of {Group}", outcome);
@@ -285,6 +309,7 @@ internal sealed class QueueWorker
         }
 
         _world.Tally.Add("jobs leased", result.Messages.Count);
+        _world.Tally.Add("jobs leased without a policy", model.HasPolicy ? 0 : result.Messages.Count);
         _world.Tally.Add("suspects leased alone", result.IsAlone ? 1 : 0);
         foreach (JobId id in entry == LogIndex.Zero ? [] : model.FindHeld(entry, upTo: _after))
         {

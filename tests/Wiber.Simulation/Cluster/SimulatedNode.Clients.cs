@@ -35,6 +35,7 @@ internal sealed partial class SimulatedNode
 
         _world.Tally.Add($"rejected by admission: {problem.Code}");
         _world.Trace.Line(Name, $"rejects a proposal: {problem.Detail}");
+        (pending as RejectableProposal)?.IsRejected = !IsTransient(problem);
         pending.End(new ProposalResult(ProposalStatus.Overloaded));
         return true;
     }
@@ -63,20 +64,41 @@ internal sealed partial class SimulatedNode
         }
 
         Check.That(BrokerCommand.TryDecode(batch.Body, out BrokerCommand? command), $"a client has sent an invalid command");
+        return Admit(command!);
+    }
+
+    private Problem? Admit(BrokerCommand command)
+    {
+        // Release 0.8.0 admitted the worker of a queue without a policy like the member of any group.
+        if (command is JoinGroup { IsQueue: true } join && _world.JoinsCreateQueue && Broker.Jobs.FindPolicy(join.Group) is null)
+        {
+            command = join with { IsQueue = false };
+        }
+
+        Problem? problem = null;
         try
         {
-            admission.RequireCommand(default, command!);
-            return null;
+            Runtime.Delivery.Admission.RequireCommand(default, command);
         }
         catch (ProblemException exception)
         {
-            // A client may try settings that would break a declared queue.
-            bool mayBeInvalid = QueueTopicRules.Check(Broker, default, command!) is not null;
-            return mayBeInvalid ? exception.Problem : RequireTransient(exception.Problem);
+            problem = exception.Problem;
         }
+
+        if (QueueAdmission.FindRejection(Broker, command) is { } status)
+        {
+            Check.That(problem?.Status == (int)status, $"{Name} does not reject {command} with {status}: {problem?.Detail}");
+            return problem;
+        }
+
+        // A client may try settings that would break a queue.
+        bool mayBeInvalid = problem is not null && QueueTopicRules.Check(Broker, default, command) is not null;
+        return mayBeInvalid ? problem : RequireTransient(problem);
     }
 
-    private Problem? RequireTransient(Problem? problem) => problem?.Status is null or 503 or 507
+    private static bool IsTransient(Problem problem) => problem.Status is 503 or 507;
+
+    private Problem? RequireTransient(Problem? problem) => problem is null || IsTransient(problem)
         ? problem
         : throw new SimulationException($"{Name} permanently rejects a valid proposal: {problem.Detail}");
 }

@@ -1,3 +1,4 @@
+using Wiber.Node.Broker;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Clients;
@@ -28,6 +29,13 @@ internal sealed record World(
 
     /// <summary>Nothing bad happens any more: the cluster has to show that it recovers.</summary>
     public bool IsHealed { get; set; }
+
+    /// <summary>
+    /// Whether leaders admit joins as those of release 0.8.0 did. In a seed with a stored queue, they do for its first join, and as long
+    /// as a node of that release can be in the cluster.
+    /// </summary>
+    public bool JoinsCreateQueue =>
+        Load.StoredQueueTopics > 0 && (!Oracle.Queue.WasJoined || Load.VersionAt(Events.NowUs) == ClusterVersion.Baseline);
 
     /// <summary>Whether the nodes may have different state digests.</summary>
     public bool WasStateAltered { get; set; }

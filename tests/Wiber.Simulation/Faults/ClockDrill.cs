@@ -97,6 +97,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
         model.Schedule.OnRun = number => world.Oracle.Sent(ScheduleModel.Name, number);
         ScheduleDefinition definition = ScheduleClient.Definition with { Missed = missed };
         Commit(new PutSchedule(ScheduleModel.Name, LogIndex.Zero, ScheduleState.Active, MedianUs / Second * Second, definition));
+        Declare();
         ApplyOutcome joined = Commit(new JoinGroup(QueueModel.Name, Worker, "", 60_000, [Jobs]) { IsQueue = true });
         _poll = new ExchangeJobs(QueueModel.Name, Worker, joined.Group!.JoinedAt, LogIndex.Zero);
 
@@ -108,6 +109,16 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
         }
 
         return new JobId(new TopicPartition(model.Topics.Find(Jobs)!.Number, 0), offset);
+    }
+
+    private void Declare()
+    {
+        MessageBroker newest = nodes.MaxBy(node => node.AppliedIndex)!.Broker;
+        var declaration = new QueueDeclaration(newest, QueueModel.Name, policy => policy with { Attempts = 0 }) { Topic = Jobs };
+        foreach (QueueStep.Propose step in declaration.Run().Cast<QueueStep.Propose>())
+        {
+            step.Outcome = Commit(step.Command);
+        }
     }
 
     private void CheckBackoff(JobId job, ClockFaults faults)

@@ -21,8 +21,8 @@ public sealed partial class SimulationRun
     /// <summary>Returns the fault that has caused a fork, or null if it is a bug.</summary>
     private string? Explain(ForkException fork) => _isGuaranteed ? null
         : fork.Terms.Select(_checker.FindBlindSupport).FirstOrDefault(cause => cause is not null)
-            ?? (_checker.IsCommitted(fork.First) && _census.IsLost(fork.First)
-                ? "faults had destroyed every copy of the committed entry, except on learners that did not serve"
+            ?? (_checker.IsCommitted(fork.First) && _census.IsLost(fork.First, fork.Terms.Max())
+                ? "faults had destroyed every copy of the committed entry, except on learners that were down at the election"
                 : null);
 
     private void RunToAnyEnd()

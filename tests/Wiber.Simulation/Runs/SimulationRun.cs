@@ -84,6 +84,9 @@ public sealed partial class SimulationRun
         {
             FillsDisks = options.Seed % 10 == 9 && !options.IsClockDrill && !options.IsBootstrapDrill,
             SynchronizesClocks = options.IsClockDrill,
+
+            // A stored queue on one topic soon gets a policy, and one on two topics cannot get any.
+            StoredQueueTopics = options.IsClockDrill ? 0 : (options.Seed % 9) switch { 0 => 2, 6 => 1, _ => 0 },
             JobBounds = options.Seed % 3 == 0 && !options.IsClockDrill
                 ? new JobBounds { WorkingSet = random.Next(4, 60), RowsPerEntry = random.Next(1, 8), OutcomesKept = random.Next(1, 8) }
                 : JobBounds.Default,
@@ -102,7 +105,7 @@ public sealed partial class SimulationRun
         };
         int machines = options.IsBootstrapDrill ? BootstrapDrill.Machines : voters + (plan.ChangeInterval > 0 ? SpareMachines : 0);
         _network = new SimulatedNetwork(_world, machines);
-        _checker = new SafetyChecker(_model, () => events.NowUs);
+        _checker = new SafetyChecker(_model, () => events.NowUs, () => _nodes.Where(node => node.IsUp).Select(node => node.Name));
         RaftOptions raft = NodeProfile.SharedOptions(random, options.Mutant);
         raft = plan.BytesPerSecond == 0 ? raft : raft with { BacklogBytesMin = 200, TransitTicksMax = random.Next(10, 200) };
         _electionTimeoutUs = raft.ElectionTimeoutTicksMin * World.TickUs;
@@ -168,9 +171,8 @@ public sealed partial class SimulationRun
         _jobClient = options.Seed % 3 == 0 ? new JobClient(_world, JobClientNumber, _nodes, _model) : null;
         for (int number = 0; _jobClient is not null && number < 3; number++)
         {
-            // Only a queue that reads one topic can be declared while it has workers.
             _workers.Add(new QueueWorker(
-                _world, FirstWorker + number, [.. oracle.Topics.Take(options.Seed % 9 == 0 ? 2 : 1)], _nodes, _jobClient));
+                _world, FirstWorker + number, [.. oracle.Topics.Take(Math.Max(1, load.StoredQueueTopics))], _nodes, _jobClient));
         }
 
         for (int number = 0; options.Seed % 3 == 1 && number < 3; number++)

@@ -53,6 +53,10 @@ internal sealed partial class QueueModel(ModelTopics topics)
     /// <summary>The jobs that have died, until a client sends them back.</summary>
     public Queue<JobId> Letters { get; } = new();
 
+    public bool WasJoined { get; private set; }
+
+    public bool HasPolicy => _policy is not null;
+
     public bool HasDelayedJobs => _jobs.Exists(job => job.DelayedUntilUs < ModelJob.HeldUs);
 
     public bool Owns(ModelTopic? topic) => topic is not null && topic.Name == _policy?.Topic;
@@ -301,6 +305,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
     {
         Leave(member, hasCrashed: true);
         _members[member] = index;
+        WasJoined = true;
         return GroupStatus.Joined;
     }
 
