@@ -90,7 +90,7 @@ public sealed class QueueViewTests(SingleNode node) : IClassFixture<SingleNode>,
         Assert.Contains("n@1/y or n@2/y", (await ShowAsync("jobs", "cancel", "…/y")).Error, StringComparison.Ordinal);
         Assert.Contains("n@1/y or n@2/y", (await ShowAsync("jobs", "show", "nights", "…/y")).Error, StringComparison.Ordinal);
         await Assert.ThrowsAsync<WiberApiException>(() => _client.PollJobsAsync("nights", new() { Id = "…/y" }, null, 10, default));
-        Assert.Contains("--state dead?", (await ShowAsync("jobs", "retry", "nights", "--all")).Error, StringComparison.Ordinal);
+        Assert.Contains("has no job \"--all\"", (await ShowAsync("jobs", "retry", "nights", "--all")).Error, StringComparison.Ordinal);
         Assert.Equal(1, (await _client.GetGroupAsync("nights")).Jobs!.Waiting);
         Assert.StartsWith("1 cancelled\n", (await ShowAsync("jobs", "wait", "lone", "--within", "30s")).Output, StringComparison.Ordinal);
     }

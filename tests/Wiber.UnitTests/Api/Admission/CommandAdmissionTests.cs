@@ -38,9 +38,12 @@ public sealed class CommandAdmissionTests
     }
 
     [Fact]
-    public void An_admin_can_propose_every_command_that_is_not_internal() => Assert.All(
-        SampleCommands.All,
-        command => Assert.Equal(command.Info.Right == ClientAction.None ? ProblemCode.Forbidden : null, FindError("root", ApiRole.Admin, command)));
+    public void An_admin_can_propose_every_command_that_is_not_internal() => Assert.All(SampleCommands.All, command =>
+    {
+        // The state has no queue, and that is checked after the rights.
+        string? admitted = command is JoinGroup { IsQueue: true } or LimitQueue ? "unknown_group" : null;
+        Assert.Equal(command.Info.Right == ClientAction.None ? ProblemCode.Forbidden : admitted, FindError("root", ApiRole.Admin, command));
+    });
 
     [Fact]
     public void A_reader_cannot_propose_any_command() =>
