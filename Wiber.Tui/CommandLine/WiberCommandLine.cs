@@ -209,6 +209,18 @@ internal sealed class Verb(string name, string description, string notes) : Comm
     public bool DefinesJobs { get; set; }
 }
 
+internal static class CommandExtensions
+{
+    /// <summary>Adds options in the order in which help lists them.</summary>
+    public static void AddOptions(this Command command, params IEnumerable<Option> options)
+    {
+        foreach (Option option in options)
+        {
+            command.Options.Add(option);
+        }
+    }
+}
+
 /// <summary>Prints the help of a command, and after it the verb's notes and examples.</summary>
 internal sealed class HelpWithNotes(HelpAction help, Option<bool> all) : SynchronousCommandLineAction
 {

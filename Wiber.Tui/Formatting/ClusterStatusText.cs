@@ -9,7 +9,6 @@ internal static class ClusterStatusText
     /// <summary>Everything that is known, a node a line; the leader is marked.</summary>
     public static IEnumerable<string> Full(ClusterStatus status, Palette palette)
     {
-        yield return Headline(status, palette);
         string[] sizes = status.Nodes.Any(node => node.Storage is not null) ? [">live", ">disk", ">reclaimable"] : [];
         var table = new TextTable(["node", "state", "role", ">term", ">commit", ">applied", ">lag", "url", ">pid", .. sizes])
         {
@@ -33,10 +32,8 @@ internal static class ClusterStatusText
             ]);
         }
 
-        foreach (string line in table.Lines(palette).Concat(palette.Wrap([.. VersionLine(status), .. KafkaLine(status), .. Notes(status)])))
-        {
-            yield return line;
-        }
+        IEnumerable<string> notes = palette.Wrap([.. VersionLine(status), .. KafkaLine(status), .. Notes(status)]);
+        return [Headline(status, palette), .. table.Lines(palette), .. notes];
     }
 
     /// <summary>Where the nodes are and who leads.</summary>

@@ -13,7 +13,6 @@ internal static class TimeText
     /// <summary>Cluster time, a node a line, and what is wrong with any of them.</summary>
     public static IEnumerable<string> Of(ClusterTimeDocument cluster, Palette palette)
     {
-        yield return Headline(cluster, palette);
         var table = new TextTable("node", "clock", ">wall ms", ">bound ms", ">delay ms", ">drift ppm", ">age", "check")
         {
             Optional = [">delay ms", ">drift ppm", ">age"],
@@ -44,10 +43,7 @@ internal static class TimeText
             table.Add(row);
         }
 
-        foreach (string line in table.Lines(palette).Concat(palette.Wrap(Notes(cluster))))
-        {
-            yield return line;
-        }
+        return [Headline(cluster, palette), .. table.Lines(palette), .. palette.Wrap(Notes(cluster))];
     }
 
     /// <summary>The offsets of all nodes' wall clocks over time, a node a line.</summary>

@@ -180,11 +180,6 @@ internal static class GroupsText
                 new Cell(partition.Member is null ? "-" : partition.Revoking ? $"{partition.Member} (revoking)" : partition.Member));
         }
 
-        foreach (string line in partitions.Lines(palette))
-        {
-            yield return line;
-        }
-
         var members = new TextTable("member", isQueue ? ">running" : ">partitions", ">timeout", "client", "topics")
         {
             Optional = [">timeout", "topics"],
@@ -199,14 +194,7 @@ internal static class GroupsText
                 new Cell(string.Join(", ", member.Topics)));
         }
 
-        if (group.Members.Count > 0)
-        {
-            yield return "";
-            foreach (string line in members.Lines(palette))
-            {
-                yield return line;
-            }
-        }
+        return group.Members.Count == 0 ? partitions.Lines(palette) : [.. partitions.Lines(palette), "", .. members.Lines(palette)];
     }
 
     private static Cell State(string state) => new(state, state is "stable" or "empty" or "active" or "idle" ? Tone.Plain : Tone.Warning);

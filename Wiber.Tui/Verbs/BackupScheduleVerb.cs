@@ -35,11 +35,7 @@ internal static class BackupScheduleVerb
         var remove = new Option<bool>("--remove") { Description = "Remove the schedule, and keep the backups." };
         Option<bool> user = ServiceVerb.CreateUser();
         verb.Arguments.Add(folder);
-        foreach (Option option in (Option[])[keep, at, remove, user])
-        {
-            verb.Options.Add(option);
-        }
-
+        verb.AddOptions(keep, at, remove, user);
         runner.Bind(verb, async context =>
         {
             ParseResult given = context.Arguments;

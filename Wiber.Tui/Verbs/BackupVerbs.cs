@@ -59,11 +59,7 @@ internal static class BackupVerbs
             "If FILE is a directory: after the backup, delete all but the newest N generated files that have this cluster's id.");
         var scheduled = new Option<bool>("--scheduled") { Description = "Report the outcome to the nodes.", Hidden = true };
         verb.Arguments.Add(target);
-        foreach (Option option in (Option[])[node, offline, consistency, salvage, from, keep, scheduled])
-        {
-            verb.Options.Add(option);
-        }
-
+        verb.AddOptions(node, offline, consistency, salvage, from, keep, scheduled);
         verb.Subcommands.Add(CreateVerify(runner));
         verb.Subcommands.Add(BackupScheduleVerb.Create(runner));
         runner.Bind(verb, context => context.Arguments.GetValue(scheduled) ? BackupScheduleVerb.RunAsync(context, RunAsync) : RunAsync(context));

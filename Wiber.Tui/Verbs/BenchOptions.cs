@@ -55,11 +55,7 @@ internal sealed class BenchOptions
 
     public void AddTo(Command verb)
     {
-        foreach (Option option in (Option[])[Rate, Size, Producers, Batch, Duration, Count, Acks, Topic, Csv])
-        {
-            verb.Options.Add(option);
-        }
-
+        verb.AddOptions(Rate, Size, Producers, Batch, Duration, Count, Acks, Topic, Csv);
         verb.Validators.Add(result =>
         {
             if (result.GetResult(Csv) is not null && result.GetValue<bool>("--json"))

@@ -84,11 +84,7 @@ internal static class BenchVerb
         }
 
         BenchDocument bench = Describe(run.Load, load, topic, acks, payloadBytes, !isInterrupted);
-        foreach (string line in Lines(context, options, bench))
-        {
-            context.Output.WriteLine(line);
-        }
-
+        context.Print(Lines(context, options, bench));
         if (run.LastError is { } error)
         {
             context.Error.WriteLine($"wiber: {run.Load.FailedCount} messages were not acknowledged; last error: {error.Message}");

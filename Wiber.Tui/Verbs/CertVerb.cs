@@ -28,8 +28,7 @@ internal static class CertVerb
             """);
         Option<int> days = DaysOption();
         var write = new Option<bool>("--write") { Description = "Add the [tls] section to cluster.toml." };
-        verb.Options.Add(days);
-        verb.Options.Add(write);
+        verb.AddOptions(days, write);
         verb.Subcommands.Add(CreateNode(runner));
         verb.Subcommands.Add(CreateGateway(runner));
         verb.Subcommands.Add(CreateRenew(runner));
@@ -60,8 +59,7 @@ internal static class CertVerb
         Option<string[]> hosts = HostsOption("A host name or IP address of the node. Default: its host in cluster.toml.");
         Option<int> days = DaysOption();
         verb.Arguments.Add(id);
-        verb.Options.Add(hosts);
-        verb.Options.Add(days);
+        verb.AddOptions(hosts, days);
         runner.Bind(verb, context => IssueAsync(
             context, days, issuer => issuer.IssueForNode(context.Arguments.GetRequiredValue(id), context.Arguments.GetValue(hosts) ?? [])));
         return verb;
@@ -76,8 +74,7 @@ internal static class CertVerb
         Option<string[]> hosts = HostsOption("A host name or IP address that browsers use to reach the gateway.");
         hosts.Required = true;
         Option<int> days = DaysOption();
-        verb.Options.Add(hosts);
-        verb.Options.Add(days);
+        verb.AddOptions(hosts, days);
         runner.Bind(verb, context => IssueAsync(
             context, days, issuer => issuer.IssueForGateway(context.Arguments.GetRequiredValue(hosts))));
         return verb;

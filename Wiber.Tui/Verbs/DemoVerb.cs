@@ -65,17 +65,6 @@ internal static class DemoVerb
         told.Flush();
     }
 
-    private static void Print(CommandContext context, DemoDocument demo)
-    {
-        if (context.IsJson)
-        {
-            context.Output.WriteLine(JsonLine.Of(demo));
-            return;
-        }
-
-        foreach (string line in DemoText.Of(demo, context.Palette))
-        {
-            context.Output.WriteLine(line);
-        }
-    }
+    private static void Print(CommandContext context, DemoDocument demo) =>
+        context.Print(context.IsJson ? [JsonLine.Of(demo)] : DemoText.Of(demo, context.Palette));
 }

@@ -34,8 +34,7 @@ internal static class DiagnosticsVerb
         };
         var force = new Option<bool>("--force") { Description = "Overwrite an existing file." };
         verb.Arguments.Add(file);
-        verb.Options.Add(lines);
-        verb.Options.Add(force);
+        verb.AddOptions(lines, force);
         runner.Bind(verb, async context =>
         {
             string path = Path.GetFullPath(

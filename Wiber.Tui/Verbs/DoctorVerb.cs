@@ -119,17 +119,6 @@ internal static class DoctorVerb
         return findings.Exists(finding => finding.Severity == FindingSeverity.Error) ? ExitCode.Failed : ExitCode.Done;
     }
 
-    private static void Print(CommandContext context, IReadOnlyList<ClusterFinding> findings)
-    {
-        if (context.IsJson)
-        {
-            context.Output.WriteLine(JsonLine.Of(DoctorDocument.Of(findings)));
-            return;
-        }
-
-        foreach (string line in DoctorText.Lines(findings, context.Palette))
-        {
-            context.Output.WriteLine(line);
-        }
-    }
+    private static void Print(CommandContext context, IReadOnlyList<ClusterFinding> findings) =>
+        context.Print(context.IsJson ? [JsonLine.Of(DoctorDocument.Of(findings))] : DoctorText.Lines(findings, context.Palette));
 }

@@ -134,11 +134,7 @@ internal static class GroupsVerb
         };
         var to = new Option<string?>("--to") { Description = "The new position or offset.", HelpName = "earliest|latest|N" };
         Option<DateTimeOffset?> since = FilterOptions.Time("--since", "Reset to the first message at or after this time.");
-        foreach (Option option in (Option[])[topic, partition, to, since])
-        {
-            verb.Options.Add(option);
-        }
-
+        verb.AddOptions(topic, partition, to, since);
         verb.Validators.Add(result =>
         {
             if (result.GetResult(to) is null == result.GetResult(since) is null)

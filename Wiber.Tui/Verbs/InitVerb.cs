@@ -26,8 +26,7 @@ internal static class InitVerb
             """);
         var force = new Option<bool>("--force") { Description = "Overwrite an existing file." };
         var kafka = new Option<bool>("--kafka") { Description = "Enable a port for Kafka clients on each node." };
-        verb.Options.Add(force);
-        verb.Options.Add(kafka);
+        verb.AddOptions(force, kafka);
         runner.Bind(verb, context =>
         {
             Run(context, context.Arguments.GetValue(force), context.Arguments.GetValue(kafka));

@@ -166,11 +166,7 @@ internal static class IsolationVerbs
         var verb = new Verb(name, description, notes);
         var node = new Argument<string>("NODE") { Description = "The node ID in cluster.toml, such as n1." };
         verb.Arguments.Add(node);
-        foreach (Option option in options)
-        {
-            verb.Options.Add(option);
-        }
-
+        verb.AddOptions(options);
         runner.Bind(verb, async context =>
         {
             ClusterConfig config = await context.LoadClusterAsync();

@@ -173,8 +173,7 @@ internal static class JobsVerb
         {
             Description = "Print the output as the job writes it. Exit with 1 unless the job succeeds.",
         };
-        verb.Options.Add(onlyOutput);
-        verb.Options.Add(follow);
+        verb.AddOptions(onlyOutput, follow);
         Add(runner, parent, verb, needsSelection: true, async (context, client, queue, selection) =>
         {
             if (context.Arguments.GetValue(follow))
@@ -239,8 +238,7 @@ internal static class JobsVerb
             CustomParser = QuantityRule.Time("--within", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
         };
         var wholeRun = new Option<bool>("--whole-run") { Description = "Wait for the run that begins with each selected job." };
-        verb.Options.Add(within);
-        verb.Options.Add(wholeRun);
+        verb.AddOptions(within, wholeRun);
         Add(runner, parent, verb, needsSelection: false, async (context, client, queue, selection) =>
         {
             TimeSpan? timeout = context.Arguments.GetValue(within) is > 0 and { } ms ? TimeSpan.FromMilliseconds(ms) : null;

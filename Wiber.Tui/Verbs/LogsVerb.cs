@@ -38,9 +38,7 @@ internal static class LogsVerb
         };
         var raw = new Option<bool>("--raw") { Description = "Print lines exactly as they are in the file, including JSON lines." };
         verb.Arguments.Add(node);
-        verb.Options.Add(follow);
-        verb.Options.Add(tail);
-        verb.Options.Add(raw);
+        verb.AddOptions(follow, tail, raw);
         runner.Bind(verb, async context =>
         {
             ClusterConfig config = await context.LoadClusterAsync();

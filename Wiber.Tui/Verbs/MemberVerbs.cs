@@ -73,11 +73,7 @@ internal static class MemberVerbs
         var learner = new Option<bool>("--learner") { Description = "Add a learner, which replicates and serves reads but never votes." };
         var noStart = new Option<bool>("--no-start") { Description = "Do not start the node, because it is already running." };
         verb.Arguments.Add(id);
-        foreach (Option option in (Option[])[host, port, peerPort, kafkaPort, learner, noStart])
-        {
-            verb.Options.Add(option);
-        }
-
+        verb.AddOptions(host, port, peerPort, kafkaPort, learner, noStart);
         runner.Bind(verb, context =>
         {
             var request = new NewNodeRequest(
@@ -139,11 +135,7 @@ internal static class MemberVerbs
             ClusterConfig config = await context.LoadClusterAsync();
             using WiberClient client = await context.ConnectToLeaderAsync(config);
             MemberList members = await client.GetMembersAsync(context.CancellationToken);
-            foreach (string line in context.IsJson ? [JsonLine.Of(members)] : MembersText.Of(members, config, context.Palette))
-            {
-                context.Output.WriteLine(line);
-            }
-
+            context.Print(context.IsJson ? [JsonLine.Of(members)] : MembersText.Of(members, config, context.Palette));
             return ExitCode.Done;
         });
         return verb;

@@ -141,11 +141,7 @@ internal sealed class FilterOptions
 
     public void AddTo(Command verb)
     {
-        foreach (Option option in All)
-        {
-            verb.Options.Add(option);
-        }
-
+        verb.AddOptions(All);
         verb.Validators.Add(result =>
         {
             if (result.GetResult(_key) is not null && result.GetResult(_keyBytes) is not null)
@@ -225,8 +221,7 @@ internal sealed class OrderOptions
 
     public void AddTo(Command verb)
     {
-        verb.Options.Add(_order);
-        verb.Options.Add(_window);
+        verb.AddOptions(_order, _window);
     }
 
     /// <summary>Adds an error if they contradict each other.</summary>

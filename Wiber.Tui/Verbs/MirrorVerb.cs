@@ -80,11 +80,7 @@ internal static class MirrorVerb
             Description = "With --check-cutover, accept fewer replicas, a shorter retention, narrower timestamp limits or expiring offsets.",
         };
         var toToken = new Option<string?>("--to-token-file") { Description = "A file that contains the target's API token.", HelpName = "FILE" };
-        foreach (Option option in (Option[])[from, to, toToken, topics, groups, follow, noCheck, cutover, weaker, newSource])
-        {
-            verb.Options.Add(option);
-        }
-
+        verb.AddOptions(from, to, toToken, topics, groups, follow, noCheck, cutover, weaker, newSource);
         runner.Bind(verb, async context =>
         {
             bool isFollowing = context.Arguments.GetValue(follow);
@@ -261,11 +257,7 @@ internal static class MirrorVerb
 
     private static int Print(CommandContext context, CutoverReport report)
     {
-        foreach (string line in context.IsJson ? [JsonLine.Of(report)] : MirrorText.Of(report, context.Palette))
-        {
-            context.Output.WriteLine(line);
-        }
-
+        context.Print(context.IsJson ? [JsonLine.Of(report)] : MirrorText.Of(report, context.Palette));
         return report.Ready ? ExitCode.Done : ExitCode.Failed;
     }
 
@@ -280,11 +272,7 @@ internal static class MirrorVerb
             return;
         }
 
-        foreach (string line in MirrorText.Of(checks, context.Palette))
-        {
-            context.Output.WriteLine(line);
-        }
-
+        context.Print(MirrorText.Of(checks, context.Palette));
         string groupsPart = groups.Count switch
         {
             0 => "",

@@ -41,10 +41,7 @@ internal static class MonitorVerb
             HelpName = "FILE",
             Hidden = true,
         };
-        verb.Options.Add(yes);
-        verb.Options.Add(readOnly);
-        verb.Options.Add(ascii);
-        verb.Options.Add(picture);
+        verb.AddOptions(yes, readOnly, ascii, picture);
         runner.Bind(verb, context => RunAsync(context, new MonitorOptions
         {
             AsksFirst = !context.Arguments.GetValue(yes),

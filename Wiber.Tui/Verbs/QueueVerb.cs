@@ -66,9 +66,7 @@ internal static class QueueVerb
             Description =
                 "Replace the policy of an existing queue. Omitted values return to their defaults, except for the retention.",
         };
-        verb.Options.Add(topic);
-        verb.Options.Add(runExisting);
-        verb.Options.Add(force);
+        verb.AddOptions(topic, runExisting, force);
         return BindPolicy(runner, verb, (context, client, name) => client.DeclareQueueAsync(
             name,
             policy.Read(context.Arguments) with { Topic = context.Arguments.GetValue(topic) },

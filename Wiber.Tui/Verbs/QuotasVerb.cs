@@ -160,12 +160,7 @@ internal static class QuotasVerb
 
     private static void Print(CommandContext context, UsageReport report)
     {
-        foreach (string line in context.IsJson ? [ToJson(report)] : ToLines(report.Usage, context.Palette))
-        {
-            context.Output.WriteLine(line);
-        }
-
-        context.Output.Flush();
+        context.Print(context.IsJson ? [ToJson(report)] : ToLines(report.Usage, context.Palette));
         foreach (UnconfirmedNode node in report.Unconfirmed)
         {
             context.Error.WriteLine($"wiber: the connections to {node.Node} are unknown: {node.Problem}");

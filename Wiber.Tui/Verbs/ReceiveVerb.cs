@@ -72,11 +72,7 @@ internal static class ReceiveVerb
         var order = new OrderOptions();
         var filters = new FilterOptions();
         verb.Arguments.Add(topic);
-        foreach (Option option in (Option[])[from, since, max, follow, .. membership.All, atMostOnce])
-        {
-            verb.Options.Add(option);
-        }
-
+        verb.AddOptions([from, since, max, follow, .. membership.All, atMostOnce]);
         order.AddTo(verb);
         filters.AddTo(verb);
         verb.Options.Add(consistency);

@@ -45,8 +45,7 @@ internal static class ReclaimVerb
             Arity = ArgumentArity.OneOrMore,
             AllowMultipleArgumentsPerToken = true,
         };
-        verb.Options.Add(wait);
-        verb.Options.Add(acceptLoss);
+        verb.AddOptions(wait, acceptLoss);
         runner.Bind(verb, async context =>
         {
             using WiberClient client = context.Connect(await context.LoadClusterAsync());
@@ -104,12 +103,7 @@ internal static class ReclaimVerb
         }
 
         var document = new ReclaimDocument(nodes.Sum(node => node.FreedBytes ?? 0), nodes);
-        foreach (string line in context.IsJson ? [JsonLine.Of(document)] : table.Lines(context.Palette))
-        {
-            context.Output.WriteLine(line);
-        }
-
-        context.Output.Flush();
+        context.Print(context.IsJson ? [JsonLine.Of(document)] : table.Lines(context.Palette));
         foreach (NodeReclaim node in nodes.Where(node => node.Problem is not null))
         {
             context.Error.WriteLine(node.Outcome == NodeReclaim.Down

@@ -39,11 +39,7 @@ internal static class RequestVerb
         Option<Dictionary<string, string>?> headers = HeaderOption.Create("A header to add. Can be repeated.");
         verb.Arguments.Add(topic);
         verb.Arguments.Add(text);
-        foreach (Option option in (Option[])[within, key, contentType, headers])
-        {
-            verb.Options.Add(option);
-        }
-
+        verb.AddOptions(within, key, contentType, headers);
         runner.Bind(verb, async context =>
         {
             var request = new OutgoingMessage

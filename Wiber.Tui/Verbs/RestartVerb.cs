@@ -50,11 +50,7 @@ internal static class RestartVerb
             CustomParser = NumberRule.Seconds("--node-timeout", 1, 86_400),
         };
         verb.Arguments.Add(nodes);
-        foreach (Option option in (Option[])[rolling, command, patience])
-        {
-            verb.Options.Add(option);
-        }
-
+        verb.AddOptions(rolling, command, patience);
         runner.Bind(verb, async context =>
         {
             ClusterConfig config = await context.LoadClusterAsync();

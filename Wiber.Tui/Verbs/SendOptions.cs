@@ -121,16 +121,9 @@ internal sealed class SendOptions
     {
         verb.Arguments.Add(Topic);
         verb.Arguments.Add(Text);
-        Option[] options =
-        [
+        verb.AddOptions(
             File, Null, Ndjson, Id, KeepFirst, Key, KeyBytes, Sender, Recipient, ContentType, Headers, Delay, At, ExpectedOffset, Partition,
-            Acks,
-        ];
-        foreach (Option option in options)
-        {
-            verb.Options.Add(option);
-        }
-
+            Acks);
         AddRules(verb);
     }
 

@@ -39,11 +39,7 @@ internal static class SetupVerbs
         var kafka = new Option<bool>("--kafka") { Description = "Serve Kafka clients on port 9092 of each host." };
         Option<int> days = CertVerb.DaysOption();
         verb.Arguments.Add(hosts);
-        foreach (Option option in (Option[])[name, port, kafka, days])
-        {
-            verb.Options.Add(option);
-        }
-
+        verb.AddOptions(name, port, kafka, days);
         runner.Bind(verb, context =>
         {
             CreatedCluster created = ClusterSetup.Create(
@@ -88,8 +84,7 @@ internal static class SetupVerbs
         var host = new Option<string?>("--host") { Description = "The new host of the node.", HelpName = "HOST" };
         Option<int> days = CertVerb.DaysOption();
         verb.Arguments.Add(nodes);
-        verb.Options.Add(host);
-        verb.Options.Add(days);
+        verb.AddOptions(host, days);
         runner.Bind(verb, async context =>
         {
             ClusterConfig config = context.LoadConfig();
@@ -139,11 +134,7 @@ internal static class SetupVerbs
             HelpName = "FILE",
         };
         verb.Arguments.Add(bundle);
-        foreach (Option option in (Option[])[service, user, restore])
-        {
-            verb.Options.Add(option);
-        }
-
+        verb.AddOptions(service, user, restore);
         var restoreOptions = new RestoreArguments(verb);
         runner.Bind(verb, async context =>
         {

@@ -84,17 +84,6 @@ internal static class StatusVerb
         }
     }
 
-    private static void Print(CommandContext context, ClusterStatus status)
-    {
-        if (context.IsJson)
-        {
-            context.Output.WriteLine(JsonLine.Of(status));
-            return;
-        }
-
-        foreach (string line in ClusterStatusText.Full(status, context.Palette))
-        {
-            context.Output.WriteLine(line);
-        }
-    }
+    private static void Print(CommandContext context, ClusterStatus status) =>
+        context.Print(context.IsJson ? [JsonLine.Of(status)] : ClusterStatusText.Full(status, context.Palette));
 }

@@ -82,7 +82,7 @@ internal static class TimeVerb
             (IReadOnlyList<NodeTimeStatistics> nodes, IReadOnlyList<string> unreached) = await AskAllAsync(
                 context, (client, node, token) => client.GetTimeStatisticsAsync(node, token));
             var cluster = new ClusterTimeStatisticsDocument(nodes, unreached);
-            Print(context, context.IsJson ? [JsonLine.Of(cluster)] : TimeText.Of(cluster, context.Palette));
+            context.Print(context.IsJson ? [JsonLine.Of(cluster)] : TimeText.Of(cluster, context.Palette));
             return ExitCode.Done;
         });
         return verb;
@@ -93,7 +93,7 @@ internal static class TimeVerb
     {
         (IReadOnlyList<NodeTime> nodes, IReadOnlyList<string> unreached) = await AskAllAsync(context, ask);
         var cluster = new ClusterTimeDocument(nodes, unreached);
-        Print(context, context.IsJson ? [JsonLine.Of(cluster)] : TimeText.Of(cluster, context.Palette));
+        context.Print(context.IsJson ? [JsonLine.Of(cluster)] : TimeText.Of(cluster, context.Palette));
         return ExitCode.Done;
     }
 
@@ -121,13 +121,5 @@ internal static class TimeVerb
             ? (answers, [.. all.Where(pair => pair.Answer is null).Select(pair => pair.Id)])
             : throw all.Select(pair => pair.Error).FirstOrDefault(error => error?.Code == WiberErrorCodes.OtherCluster)
                 ?? (Exception)new CommandException(ExitCode.NoLeader, "no node responded");
-    }
-
-    private static void Print(CommandContext context, IEnumerable<string> lines)
-    {
-        foreach (string line in lines)
-        {
-            context.Output.WriteLine(line);
-        }
     }
 }

@@ -116,12 +116,7 @@ internal static class TokenVerb
         Bind(runner, verb, async (context, tokens) =>
         {
             TokenList list = await tokens.ListAsync(context.CancellationToken);
-            foreach (string line in context.IsJson ? [JsonLine.Of(list)] : list.Tokens.Select(Describe))
-            {
-                context.Output.WriteLine(line);
-            }
-
-            context.Output.Flush();
+            context.Print(context.IsJson ? [JsonLine.Of(list)] : list.Tokens.Select(Describe));
             foreach (UnconfirmedNode node in list.Unconfirmed)
             {
                 context.Error.WriteLine($"wiber: the list may lack tokens of {node.Node}: {node.Problem}");

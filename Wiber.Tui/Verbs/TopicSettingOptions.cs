@@ -72,16 +72,9 @@ internal sealed class TopicSettingOptions
         _keyHash.AcceptOnlyFromAmong("crc32c", "murmur2", "crc32");
     }
 
-    public void AddTo(Command command)
-    {
-        Option[] options =
-            [_partitions, _age, _bytes, _messages, _messageBytesMax, _acks, _compact, _tombstoneRetention, _compactionLag,
-                _keyHash, _deleteFinished];
-        foreach (Option option in options)
-        {
-            command.Options.Add(option);
-        }
-    }
+    public void AddTo(Command command) => command.AddOptions(
+        _partitions, _age, _bytes, _messages, _messageBytesMax, _acks, _compact, _tombstoneRetention, _compactionLag,
+        _keyHash, _deleteFinished);
 
     public TopicSettings Read(ParseResult arguments)
     {

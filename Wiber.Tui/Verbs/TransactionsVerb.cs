@@ -25,13 +25,7 @@ internal static class TransactionsVerb
         {
             using WiberClient client = await context.ConnectAsync();
             IReadOnlyList<OpenTransaction> open = await client.GetOpenTransactionsAsync(context.CancellationToken);
-            IEnumerable<string> lines =
-                context.IsJson ? [JsonLine.Of(new OpenTransactionList { Transactions = open })] : ToLines(open, context.Palette);
-            foreach (string line in lines)
-            {
-                context.Output.WriteLine(line);
-            }
-
+            context.Print(context.IsJson ? [JsonLine.Of(new OpenTransactionList { Transactions = open })] : ToLines(open, context.Palette));
             return ExitCode.Done;
         });
         verb.Subcommands.Add(CreateAbort(runner));

@@ -46,9 +46,7 @@ internal static class UpVerb
         {
             Description = "Create a new, empty cluster if no node has data, even if one was created before. It deletes no data.",
         };
-        verb.Options.Add(monitor);
-        verb.Options.Add(web);
-        verb.Options.Add(newCluster);
+        verb.AddOptions(monitor, web, newCluster);
         verb.Options.Add(new Option<bool>(AcceptClusterOption)
         {
             Description = "Record the id of the running cluster in cluster.toml, as after a restore. It starts no nodes.",
@@ -186,11 +184,7 @@ internal static class UpVerb
             return;
         }
 
-        foreach (string line in ClusterStatusText.Short(status, context.Palette))
-        {
-            context.Output.WriteLine(line);
-        }
-
+        context.Print(ClusterStatusText.Short(status, context.Palette));
         if (status.Leader is not null)
         {
             context.Output.WriteLine();

@@ -197,8 +197,7 @@ internal static class WorkerInstallVerb
             HelpName = "ACCOUNT",
         };
         command.Arguments.Add(name);
-        command.Options.Add(account);
-        command.Options.Add(user);
+        command.AddOptions(account, user);
         runner.Bind(command, async context =>
         {
             WorkerProgram program = read(context);
