@@ -55,7 +55,6 @@ internal static class OnlineBackups
     private static async Task<BackupSummary> BackUpAnyAsync(
         WiberClient client, BackupFile target, string? node, ReadConsistency consistency, bool allowsLoss, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(target);
         long start = Stopwatch.GetTimestamp();
         string path = $"/v1/backup?consistency={consistency.ToString().ToLowerInvariant()}";
         List<string?> rejected = [];

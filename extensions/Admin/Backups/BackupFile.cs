@@ -65,7 +65,6 @@ internal sealed class BackupFile(string path)
     public async Task<BackupSummary> WriteAsync(
         Func<Stream, CancellationToken, Task> write, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(write);
         string temporary = Path + TemporarySuffix;
         try
         {
@@ -164,20 +163,4 @@ internal sealed record BackupSummary(string Path, long Bytes, BackupManifest Man
 /// The exception that is thrown when a file is not a backup, is corrupt, has an unsupported format, or cannot be created or
 /// restored. The message states the file, the position and the problem.
 /// </summary>
-internal sealed class BackupException : Exception
-{
-    /// <summary>Initializes a new instance with an error message.</summary>
-    /// <param name="message">The problem and its location.</param>
-    public BackupException(string message)
-        : base(message)
-    {
-    }
-
-    /// <summary>Initializes a new instance with an error message and an inner exception.</summary>
-    /// <param name="message">The problem and its location.</param>
-    /// <param name="inner">The exception that caused this one.</param>
-    public BackupException(string message, Exception inner)
-        : base(message, inner)
-    {
-    }
-}
+internal sealed class BackupException(string message, Exception? innerException = null) : Exception(message, innerException);

@@ -32,7 +32,6 @@ internal sealed class OfflineBackups(ClusterConfig config, string? executablePat
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static async Task<BackupSummary> VerifyAsync(BackupFile backup, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(backup);
         BackupSummary summary = await backup.VerifyAsync(cancellationToken).ConfigureAwait(false);
         if (await TrialRestore.RunAsync(backup, summary.Bytes, cancellationToken).ConfigureAwait(false) is { } reason)
         {
@@ -53,7 +52,6 @@ internal sealed class OfflineBackups(ClusterConfig config, string? executablePat
     /// <exception cref="FileNotFoundException">The node executable was not found.</exception>
     public static async Task<BackupSummary> SalvageAsync(string source, BackupFile target, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(target);
         ProcessStartInfo start = NodeExecutable.StartOf(NodeExecutable.Locate());
         try
         {
@@ -81,8 +79,6 @@ internal sealed class OfflineBackups(ClusterConfig config, string? executablePat
     public async Task<BackupSummary> BackupAsync(
         NodeConfig node, BackupFile target, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(node);
-        ArgumentNullException.ThrowIfNull(target);
         await RunAsync(node, ["--backup"], target, () => DescribeBackup(target), cancellationToken).ConfigureAwait(false);
         return await target.VerifyAsync(cancellationToken).ConfigureAwait(false);
     }
@@ -101,7 +97,6 @@ internal sealed class OfflineBackups(ClusterConfig config, string? executablePat
     /// <exception cref="FileNotFoundException">The node executable was not found.</exception>
     public async Task<NodeConfig> RestoreAsync(BackupFile backup, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(backup);
         RequireNoData(config);
         NodeConfig first = config.Nodes[0];
         string[] work =

@@ -19,7 +19,6 @@ internal static class ClusterConfigEditor
     /// </exception>
     public static ClusterConfigEdit AddNode(string path, NodeConfig node)
     {
-        ArgumentNullException.ThrowIfNull(node);
         return Edit(path, text =>
         {
             ConfigKey last = ConfigSyntax.Parse(text, path)[SettingVariable.NodeTable].Last();

@@ -13,7 +13,6 @@ internal static class ClusterConfigWriter
     /// <exception cref="ClusterConfigException">The configuration is invalid.</exception>
     public static string ToToml(this ClusterConfig config)
     {
-        ArgumentNullException.ThrowIfNull(config);
         string text = string.Concat(FormatTables(config)).TrimStart();
         ClusterConfigReader.Parse(text, Path.GetFileName(config.FilePath), config.FilePath);
         return text;

@@ -57,11 +57,8 @@ internal sealed class MessageImport(string topic)
 
     /// <summary>Checks a message's payload against its content type.</summary>
     /// <returns>Null, or the end of a sentence that begins with "the message is".</returns>
-    public string? FindProblem(OutgoingMessage message)
-    {
-        ArgumentNullException.ThrowIfNull(message);
-        return message.IsPayloadNull ? null : PayloadCheck.Find(message.Payload.Span, message.ContentType, BinaryRemedy);
-    }
+    public string? FindProblem(OutgoingMessage message) =>
+        message.IsPayloadNull ? null : PayloadCheck.Find(message.Payload.Span, message.ContentType, BinaryRemedy);
 
     /// <summary>
     /// Publishes one message per line, in order, and stops at the first line that is invalid or is not acknowledged. Text can be

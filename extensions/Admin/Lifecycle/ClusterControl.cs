@@ -48,7 +48,6 @@ internal sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? o
     /// </summary>
     public async Task<ClusterStatus> WaitOnHostAsync(WiberClient client, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(client);
         try
         {
             ClusterStatus status = await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
@@ -80,10 +79,8 @@ internal sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? o
 
     /// <summary>Rechecks started nodes, and sets the error of any that has since exited.</summary>
     /// <param name="nodes">The result of <see cref="StartAsync(CancellationToken)"/>.</param>
-    public IReadOnlyList<StartedNode> LookAgain(IReadOnlyList<StartedNode> nodes)
-    {
-        ArgumentNullException.ThrowIfNull(nodes);
-        return [.. nodes.Select(started => started.Error is null
+    public IReadOnlyList<StartedNode> LookAgain(IReadOnlyList<StartedNode> nodes) =>
+        [.. nodes.Select(started => started.Error is null
             && new NodeProcess(config, started.Node, options).GetState().State == NodeRunState.Down
                 ? started with
                 {
@@ -91,13 +88,11 @@ internal sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? o
                         started.Node.Id, null, ExitReason.Describe(started.Node.DataDirectory), "exited after starting"),
                 }
                 : started)];
-    }
 
     /// <summary>Throws a single exception if every node failed to start because another cluster is using its ports.</summary>
     /// <exception cref="WiberApiException">Another cluster is using the ports.</exception>
     public static void ThrowIfOtherCluster(IReadOnlyList<StartedNode> nodes)
     {
-        ArgumentNullException.ThrowIfNull(nodes);
         if (nodes.All(node => node.Error?.InnerException is WiberApiException { Code: WiberErrorCodes.OtherCluster }))
         {
             throw (WiberApiException)nodes[0].Error!.InnerException!;
@@ -111,7 +106,6 @@ internal sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? o
     /// <exception cref="WiberApiException">Another cluster responds at these addresses.</exception>
     public static async Task<ClusterStatus?> FindStatusToStopAsync(WiberClient client, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(client);
         try
         {
             return await client.GetClusterStatusAsync(cancellationToken).ConfigureAwait(false);
@@ -133,7 +127,6 @@ internal sealed class ClusterControl(ClusterConfig config, NodeProcessOptions? o
     public async Task<IReadOnlyList<StoppedNode>> StopEverywhereAsync(
         WiberClient client, string? leader, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(client);
         if (config.Addresses is null && !config.Nodes.All(StaleConfig.HasData)
             && await FindStatusToStopAsync(client, cancellationToken).ConfigureAwait(false) is { } status)
         {

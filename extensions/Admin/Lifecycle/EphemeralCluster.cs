@@ -57,7 +57,6 @@ internal static class EphemeralCluster
     /// <exception cref="NodeControlException">The watchdog failed to start.</exception>
     public static async Task EndWithThisProcessAsync(ClusterConfig config, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(config);
         using ProgramCopy copy = ProgramCopy.TakeDaemon(named: null);
         ProcessStartInfo start = NodeExecutable.StartOf(copy.Program);
         start.ArgumentList.Add(EndWithOption);
@@ -92,7 +91,6 @@ internal static class EphemeralCluster
     /// <exception cref="IOException">The files cannot be deleted.</exception>
     public static async Task RemoveAsync(ClusterConfig config)
     {
-        ArgumentNullException.ThrowIfNull(config);
         ClusterConfig now = ReadAgain(config);
         await Task.WhenAll(now.Nodes.Select(node => new NodeProcess(now, node).KillAsync())).ConfigureAwait(false);
         foreach (int port in config.Nodes.SelectMany(node => (int?[])[node.Port, node.PeerPort, node.KafkaPort]).OfType<int>())
@@ -115,7 +113,6 @@ internal static class EphemeralCluster
     /// <exception cref="ClusterConfigException">The file cannot be read.</exception>
     public static async Task EndWithAsync(int processId, string configPath, Action onWatching)
     {
-        ArgumentNullException.ThrowIfNull(onWatching);
         ClusterConfig config = ClusterConfig.Load(configPath);
         if (config.Name != Name
             || !Path.GetFileName(Path.GetDirectoryName(config.FilePath)!).StartsWith(FolderPrefix, StringComparison.Ordinal))

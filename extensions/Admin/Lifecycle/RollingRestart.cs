@@ -154,23 +154,7 @@ internal sealed class RollingRestart(
 /// The exception that is thrown when a rolling restart cannot start or is aborted. The message states the reason and which
 /// nodes were not restarted.
 /// </summary>
-internal sealed class RollingRestartException : Exception
-{
-    /// <summary>Initializes a new instance with an error message.</summary>
-    /// <param name="message">The reason for the failure.</param>
-    public RollingRestartException(string message)
-        : base(message)
-    {
-    }
-
-    /// <summary>Initializes a new instance with an error message and an inner exception.</summary>
-    /// <param name="message">The reason for the failure.</param>
-    /// <param name="inner">The exception that caused this one.</param>
-    public RollingRestartException(string message, Exception inner)
-        : base(message, inner)
-    {
-    }
-}
+internal sealed class RollingRestartException(string message, Exception? innerException = null) : Exception(message, innerException);
 
 /// <summary>Specifies which nodes a rolling restart includes and how they are restarted.</summary>
 internal sealed record RollingRestartOptions

@@ -80,7 +80,6 @@ internal sealed class LatencyHistogram
     /// <summary>Adds the values of another histogram.</summary>
     public void Add(LatencyHistogram other)
     {
-        ArgumentNullException.ThrowIfNull(other);
         for (int index = 0; index < _counts.Length; index++)
         {
             long count = Interlocked.Read(ref other._counts[index]);

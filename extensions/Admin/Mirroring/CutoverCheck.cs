@@ -50,7 +50,6 @@ internal sealed class CutoverCheck
         bool compare = true,
         CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(topics);
         MirrorContext context = await MirrorContext
             .ConnectAsync(source, target, new MirrorOptions { Topics = topics }, cancellationToken).ConfigureAwait(false);
         return await new CutoverCheck(context, target.AcceptWeakerTarget).RunAsync(compare, cancellationToken).ConfigureAwait(false);

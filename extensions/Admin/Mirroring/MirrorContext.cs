@@ -57,7 +57,6 @@ internal sealed class MirrorContext
     public static async Task<MirrorContext> ConnectAsync(
         MirrorSide source, MirrorSide target, MirrorOptions options, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(options);
         if (options.Topics.Contains(CheckpointLog.Topic))
         {
             throw new WiberApiException(

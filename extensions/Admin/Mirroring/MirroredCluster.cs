@@ -21,8 +21,6 @@ internal sealed class MirroredCluster(MirrorSide side, string name, int voters =
     /// <exception cref="WiberApiException">The cluster does not respond.</exception>
     public static async Task<MirroredCluster> ConnectAsync(MirrorSide side, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(side);
-
         // A node reports its status even while its cluster cannot serve requests.
         await side.Client.GetTopicsAsync(cancellationToken).ConfigureAwait(false);
         await side.Client.PreferLeaderAsync(cancellationToken).ConfigureAwait(false);

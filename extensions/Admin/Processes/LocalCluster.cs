@@ -14,7 +14,6 @@ internal static class LocalCluster
     /// </summary>
     public static bool IsStopped(ClusterConfig config)
     {
-        ArgumentNullException.ThrowIfNull(config);
         try
         {
             // Listeners come last, because finding them reads every socket of the machine.
@@ -35,8 +34,6 @@ internal static class LocalCluster
     /// </summary>
     public static bool IsLocal(NodeConfig node)
     {
-        ArgumentNullException.ThrowIfNull(node);
-
         // A wildcard or loopback address exists on every machine.
         bool hasOwnListenAddress = IPAddress.TryParse(node.Listen, out IPAddress? listen) && !IPAddress.IsLoopback(listen)
             && !listen.Equals(IPAddress.Any) && !listen.Equals(IPAddress.IPv6Any) && FindOwnAddresses(node.Listen).Length > 0;

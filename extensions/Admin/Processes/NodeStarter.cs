@@ -251,9 +251,6 @@ internal static class DetachedNode
     public const string UpLine = "wiber-node: up";
 
     /// <summary>Determines whether the node's output so far contains that line.</summary>
-    public static bool SaysUp(string output)
-    {
-        ArgumentNullException.ThrowIfNull(output);
-        return output.Split('\n').SkipLast(1).Any(line => line.TrimEnd('\r') == UpLine);
-    }
+    public static bool SaysUp(string output) =>
+        output.Split('\n').SkipLast(1).Any(line => line.TrimEnd('\r') == UpLine);
 }

@@ -21,7 +21,6 @@ internal sealed class NodeStopEvent : IDisposable
     /// <summary>Registers a callback that runs once, on a thread pool thread, when this process is asked to stop.</summary>
     public static NodeStopEvent Register(Action stop)
     {
-        ArgumentNullException.ThrowIfNull(stop);
         NodePidFile self = NodePidFiles.OfThisProcess("", "");
         var handle = new EventWaitHandle(false, EventResetMode.ManualReset, NameOf(self.Pid, self.StartToken));
         RegisteredWaitHandle registration = ThreadPool.RegisterWaitForSingleObject(

@@ -220,7 +220,6 @@ internal abstract class ServiceManager
     /// <summary>The part of the service name after the @. Node IDs are unique only within a cluster.</summary>
     private protected string InstanceOf(NodeConfig node)
     {
-        ArgumentNullException.ThrowIfNull(node);
         string qualified = $"{node.Id}-{ConfigHash}";
         return Read(Prefix + qualified) is null && (Read(Prefix + node.Id) is not { } service || IsOwn(service))
             ? node.Id

@@ -34,7 +34,6 @@ internal sealed class CertificateIssuer(ClusterConfig config, int days, Action<s
     /// <exception cref="SecurityFileException">The CA is unusable.</exception>
     public IssuedCertificates IssueForNode(string id, IReadOnlyList<string> hosts)
     {
-        ArgumentNullException.ThrowIfNull(hosts);
         if (IdentityRule.FindProblem(id) is { } problem)
         {
             throw SetupException.InvalidInput($"the node ID \"{id}\" {problem}");

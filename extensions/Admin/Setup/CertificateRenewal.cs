@@ -25,7 +25,6 @@ internal sealed class CertificateRenewal : IDisposable
     /// <exception cref="SetupException">The cluster does not use TLS, or the CA key is not on this machine.</exception>
     public CertificateRenewal(ClusterConfig config, WiberClient client)
     {
-        ArgumentNullException.ThrowIfNull(config);
         _config = config;
         _client = client;
         _maker = CertificateIssuer.OpenAuthority(config);

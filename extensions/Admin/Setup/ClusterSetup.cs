@@ -51,8 +51,6 @@ internal static class ClusterSetup
     /// <exception cref="SetupException">An argument is invalid, or one of the files exists. Nothing was written.</exception>
     public static CreatedCluster Create(string path, IReadOnlyList<string> hosts, ClusterSetupOptions options)
     {
-        ArgumentNullException.ThrowIfNull(hosts);
-        ArgumentNullException.ThrowIfNull(options);
         ClusterConfig config = Describe(path, hosts, options);
         string login = ClientLogin.PathOf(config);
         string authority = config.Tls!.Authority;
@@ -90,9 +88,6 @@ internal static class ClusterSetup
         ClusterConfig config, WiberClient client, NodeConfig node, string host, int days, Action<string> warn,
         CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(config);
-        ArgumentNullException.ThrowIfNull(node);
-        ArgumentNullException.ThrowIfNull(warn);
         RequireHost(host);
         bool? isRunning =
             host == node.Host ? false : await FindRunningAsync(client, config, node, cancellationToken).ConfigureAwait(false);
