@@ -20,7 +20,7 @@ public sealed partial class WiberClient
     {
         ArgumentNullException.ThrowIfNull(slowdown);
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(slowdown, WiberJsonContext.Default.NodeSlowdown);
-        return InjectAsync(node, "/v1/slowdown", body, cancellationToken);
+        return InjectAsync(node, HttpMethod.Put, "/v1/slowdown", body, cancellationToken);
     }
 
     /// <summary>
@@ -36,12 +36,13 @@ public sealed partial class WiberClient
     public Task<NodeIsolation> SkewClockAsync(Uri node, TimeSpan skew, CancellationToken cancellationToken = default)
     {
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(new ClockSkew((long)skew.TotalMilliseconds), SkewJsonContext.Default.ClockSkew);
-        return InjectAsync(node, "/v1/skew", body, cancellationToken);
+        return InjectAsync(node, HttpMethod.Put, "/v1/skew", body, cancellationToken);
     }
 
-    private Task<NodeIsolation> InjectAsync(Uri node, string path, byte[] body, CancellationToken cancellationToken)
+    private Task<NodeIsolation> InjectAsync(
+        Uri node, HttpMethod method, string path, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
     {
-        ApiRequest request = Change(HttpMethod.Put, path, body) with { AttemptTimeout = CommandTimeout };
+        ApiRequest request = Change(method, path, body) with { AttemptTimeout = CommandTimeout };
         return AskOneAsync(node, request, WiberJsonContext.Default.NodeIsolation, cancellationToken);
     }
 }

@@ -416,11 +416,8 @@ public sealed partial class WiberClient
         Uri node, IReadOnlyList<string>? peers = null, CancellationToken cancellationToken = default)
     {
         var request = new IsolationRequest { Peers = peers };
-        return ChangeIsolationAsync(
-            node,
-            HttpMethod.Put,
-            JsonSerializer.SerializeToUtf8Bytes(request, WiberJsonContext.Default.IsolationRequest),
-            cancellationToken);
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(request, WiberJsonContext.Default.IsolationRequest);
+        return InjectAsync(node, HttpMethod.Put, IsolationPath, body, cancellationToken);
     }
 
     /// <summary>Ends the isolation, the slowdown and the clock skew of a node.</summary>
@@ -430,14 +427,7 @@ public sealed partial class WiberClient
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="WiberApiException">The request was rejected, or the node did not respond in time.</exception>
     public Task<NodeIsolation> HealAsync(Uri node, CancellationToken cancellationToken = default) =>
-        ChangeIsolationAsync(node, HttpMethod.Delete, default, cancellationToken);
-
-    private Task<NodeIsolation> ChangeIsolationAsync(
-        Uri node, HttpMethod method, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
-    {
-        ApiRequest request = Change(method, IsolationPath, body) with { AttemptTimeout = CommandTimeout };
-        return AskOneAsync(node, request, WiberJsonContext.Default.NodeIsolation, cancellationToken);
-    }
+        InjectAsync(node, HttpMethod.Delete, IsolationPath, default, cancellationToken);
 }
 
 public sealed partial class WiberClient

@@ -108,9 +108,7 @@ internal sealed class JobLookup(WiberClient client, string queue)
         ?? JobNames.ParseHandle(name)
         ?? throw Unknown($"queue {queue} has no job \"{name}\"");
 
-    /// <summary>
-    /// Reads the named job. Returns null if the queue does not have it, or has not had a worker for its topic yet.
-    /// </summary>
+    /// <summary>Reads the named job. Returns null if the queue does not have it.</summary>
     /// <exception cref="WiberApiException">The name matches several jobs, or a request failed.</exception>
     public async Task<QueueJob?> TryReadAsync(string name, CancellationToken cancellationToken)
     {
@@ -194,7 +192,7 @@ internal sealed class JobLookup(WiberClient client, string queue)
         throw Unknown($"\"{name}\" matches several jobs of queue {queue}; specify one, such as {string.Join(" or ", names)}");
     }
 
-    /// <summary>A queue that has not had a worker yet may come to read any topic.</summary>
+    /// <summary>Accepts any topic if the queue's topics are unknown, because it does not exist or the caller cannot describe it.</summary>
     private async Task<bool> MayReadAsync(string topic, CancellationToken cancellationToken)
     {
         if (topic == queue || topic == PlannedDelivery.WaitingTopic)
