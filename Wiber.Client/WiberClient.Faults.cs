@@ -35,7 +35,7 @@ public sealed partial class WiberClient
     /// <exception cref="WiberApiException">The request was rejected, or the node did not respond in time.</exception>
     public Task<NodeIsolation> SkewClockAsync(Uri node, TimeSpan skew, CancellationToken cancellationToken = default)
     {
-        byte[] body = JsonSerializer.SerializeToUtf8Bytes(new ClockSkew((long)skew.TotalMilliseconds), SkewJsonContext.Default.ClockSkew);
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(new ClockSkew((long)skew.TotalMilliseconds), FaultJsonContext.Default.ClockSkew);
         return InjectAsync(node, HttpMethod.Put, "/v1/skew", body, cancellationToken);
     }
 

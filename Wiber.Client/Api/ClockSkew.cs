@@ -11,7 +11,9 @@ internal sealed record ClockSkew(long ClockSkewMs)
     public static string Describe(long ms) => $"{Quantity.Time(Math.Abs(ms))} {(ms > 0 ? "ahead" : "behind")}";
 }
 
+/// <summary>Rejects unknown fields in a request. The types themselves allow them, because a newer node's status may have more.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow)]
 [JsonSerializable(typeof(ClockSkew))]
-internal sealed partial class SkewJsonContext : JsonSerializerContext;
+[JsonSerializable(typeof(NodeSlowdown))]
+internal sealed partial class FaultJsonContext : JsonSerializerContext;

@@ -274,4 +274,103 @@ public static class WiberErrorCodes
 
     /// <summary>The queue of a worker was deleted, or that of a start whose message is already stored.</summary>
     internal const string QueueDeleted = "queue_deleted";
+
+    /// <summary>400: the body is not a message or a batch of messages.</summary>
+    internal const string InvalidMessage = "invalid_message";
+
+    /// <summary>400: a query parameter or header has an unusable value.</summary>
+    internal const string InvalidArgument = "invalid_argument";
+
+    /// <summary>403: a web page of another machine asks.</summary>
+    internal const string ForbiddenOrigin = "forbidden_origin";
+
+    /// <summary>421: the request calls the node by a name that is not known as one of its cluster.</summary>
+    internal const string ForbiddenHost = "forbidden_host";
+
+    /// <summary>404: the topic has no such partition.</summary>
+    internal const string UnknownPartition = "unknown_partition";
+
+    /// <summary>The cluster has reached its limit of schedules.</summary>
+    internal const string TooManySchedules = "too_many_schedules";
+
+    /// <summary>409: another producer has taken over the transactional id.</summary>
+    internal const string ProducerFenced = "producer_fenced";
+
+    /// <summary>409: the transaction was aborted, by its timeout or by an operator.</summary>
+    internal const string TransactionAborted = "transaction_aborted";
+
+    /// <summary>409: the partition is not the member's.</summary>
+    internal const string NotOwner = "not_owner";
+
+    /// <summary>409: the offset is behind the partition's end.</summary>
+    internal const string OffsetOutOfRange = "offset_out_of_range";
+
+    /// <summary>409: the group has members.</summary>
+    internal const string GroupActive = "group_active";
+
+    /// <summary>409: there are as many groups, members, subscriptions, partitions or offsets of groups as there may be.</summary>
+    internal const string TooManyInGroup = "too_many_in_group";
+
+    /// <summary>404: no such path.</summary>
+    internal const string UnknownPath = "unknown_path";
+
+    /// <summary>405: the path does not know this method.</summary>
+    internal const string MethodNotAllowed = "method_not_allowed";
+
+    /// <summary>409: the cluster has as many topics as it may have.</summary>
+    internal const string TooManyTopics = "too_many_topics";
+
+    /// <summary>409: there is a topic of this name with other settings.</summary>
+    internal const string TopicExists = "topic_exists";
+
+    /// <summary>409: the topics of the cluster would have more partitions together than they may have.</summary>
+    internal const string TooManyPartitions = "too_many_partitions";
+
+    /// <summary>409: as many messages are deleted one by one as may be.</summary>
+    internal const string TooManyDeleted = "too_many_deleted";
+
+    /// <summary>409: the cluster has reached its limit of aborted offset ranges.</summary>
+    internal const string TooManyAborted = "too_many_aborted";
+
+    /// <summary>409: as many messages wait for their time as may.</summary>
+    internal const string TooManyDelayed = "too_many_delayed";
+
+    /// <summary>409: this producer used the sequence for other messages.</summary>
+    internal const string SequenceReused = "sequence_reused";
+
+    /// <summary>400: the body does not describe a node.</summary>
+    internal const string InvalidNode = "invalid_node";
+
+    /// <summary>409: there is a member of this name, and it is another one than was asked for.</summary>
+    internal const string AlreadyMember = "already_member";
+
+    /// <summary>409: of the voters that would be left, no majority is up.</summary>
+    internal const string WouldLoseQuorum = "would_lose_quorum";
+
+    /// <summary>409: the cluster has as many members as it may have.</summary>
+    internal const string TooManyNodes = "too_many_nodes";
+
+    /// <summary>409: the tokens have reached their limit.</summary>
+    internal const string TooManyTokens = "too_many_tokens";
+
+    /// <summary>409: the node's cluster.toml cannot be used as it is now; the detail names the line.</summary>
+    internal const string InvalidConfig = "invalid_config";
+
+    /// <summary>409: another node answers at the address that was given.</summary>
+    internal const string WrongNode = "wrong_node";
+
+    /// <summary>413: body, batch or message is over its limit.</summary>
+    internal const string TooLarge = "too_large";
+
+    /// <summary>408: the body came too slowly.</summary>
+    internal const string TooSlow = "too_slow";
+
+    /// <summary>415: the body's content type is not one of those that are understood.</summary>
+    internal const string UnsupportedContentType = "unsupported_content_type";
+
+    /// <summary>500: this node is damaged or defective and stops if it must; the log says what it is.</summary>
+    internal const string InternalError = "internal_error";
+
+    /// <summary>503: the node is not ready, see the detail.</summary>
+    internal const string NotReady = "not_ready";
 }

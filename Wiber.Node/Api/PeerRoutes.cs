@@ -92,7 +92,7 @@ internal sealed class PeerRoutes(
     private static Task RejectWebPages(HttpContext context, RequestDelegate next) => context.Request.Headers.Origin.Count == 0
         ? next(context)
         : throw new ProblemException(new Problem(
-            StatusCodes.Status403Forbidden, ProblemCode.ForbiddenOrigin,
+            StatusCodes.Status403Forbidden, WiberErrorCodes.ForbiddenOrigin,
             "requests from web pages are not allowed on the peer port; use the client port"));
 
     private static Task RefuseClientAsync(HttpContext context)

@@ -62,7 +62,7 @@ internal static class UnavailableServer
             Problem problem = Problem.NotReady(reason());
             return context.Request.Path == "/healthz"
                 ? HealthEndpoints.HandleHealthAsync(context)
-                : ProblemWriter.WriteAsync(context, isAboutNode ? problem : problem with { Code = Client.Api.WiberErrorCodes.NoLeader });
+                : ProblemWriter.WriteAsync(context, isAboutNode ? problem : problem with { Code = WiberErrorCodes.NoLeader });
         });
         return server;
     }

@@ -204,12 +204,13 @@ internal sealed class ClockDiscipline
     private ClockAnnouncement? FindBestPeer() => _peers.Values.Where(peer => peer.Claim is not null).Select(peer => peer.Announced!)
         .OrderByDescending(each => each.Reign).ThenBy(each => each.BoundUs).FirstOrDefault();
 
-    private PeerClockStatus Describe(PeerClock peer, ClockMoment now, ClockSetting? setting)
+    private Client.Api.PeerClock Describe(PeerClock peer, ClockMoment now, ClockSetting? setting)
     {
         long nowUs = now.MonotonicUs;
         ClockInterval? offset = peer.Window.FindOffset(nowUs);
         long? peerUs = peer.Window.EstimateOffset(nowUs);
-        return new PeerClockStatus
+        long outsideUs = _verdict.Outside.GetValueOrDefault(peer.Name);
+        return new Client.Api.PeerClock
         {
             Node = peer.Name,
             OffsetUs = setting is null
@@ -220,9 +221,10 @@ internal sealed class ClockDiscipline
             DelayUs = offset is null ? null : peer.Window.DelayUs(nowUs),
             BoundUs = peer.Announced is { ClusterOffsetUs: not null } announced ? announced.BoundUs : null,
             DriftPpm = peer.Window.FindPpb() / 1000.0,
-            IsReached = peer.IsReached,
+            Reached = peer.IsReached,
             AgeUs = peer.Window.IsEmpty ? null : nowUs - peer.Window.LatestUs,
-            OutsideUs = _verdict.Outside.GetValueOrDefault(peer.Name),
+            Liar = outsideUs > 0,
+            OutsideUs = outsideUs,
         };
     }
 }

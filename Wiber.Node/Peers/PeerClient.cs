@@ -128,35 +128,13 @@ internal sealed partial class PeerClient : IDisposable
 
     /// <summary>Asks the leader for ids for producers.</summary>
     /// <exception cref="PeerAnswerException">It gives none: it may lead no more.</exception>
-    public async Task<ProducerIdBlock> ReserveProducerIdsAsync(Uri leader, CancellationToken cancellationToken)
-    {
-        try
-        {
-            using HttpResponseMessage response = await SendAsync(
-                HttpMethod.Post, new Uri(leader, PeerProtocol.ProducerIdsPath), null, cancellationToken);
-            return await ReadAsync(response, PeerJsonContext.Default.ProducerIdBlock, cancellationToken);
-        }
-        catch (Exception exception) when (IsFailure(exception, cancellationToken))
-        {
-            throw Failed(leader, exception);
-        }
-    }
+    public Task<ProducerIdBlock> ReserveProducerIdsAsync(Uri leader, CancellationToken cancellationToken) =>
+        AskAsync(HttpMethod.Post, new Uri(leader, PeerProtocol.ProducerIdsPath), PeerJsonContext.Default.ProducerIdBlock, cancellationToken);
 
     /// <summary>Requests a node's free space.</summary>
     /// <exception cref="PeerAnswerException">The node did not respond in time, or the response is invalid.</exception>
-    public async Task<PeerDisk> GetDiskAsync(Uri peer, CancellationToken cancellationToken)
-    {
-        try
-        {
-            using HttpResponseMessage response = await SendAsync(
-                HttpMethod.Get, new Uri(peer, PeerProtocol.DiskPath), null, cancellationToken);
-            return await ReadAsync(response, PeerJsonContext.Default.PeerDisk, cancellationToken);
-        }
-        catch (Exception exception) when (IsFailure(exception, cancellationToken))
-        {
-            throw Failed(peer, exception);
-        }
-    }
+    public Task<PeerDisk> GetDiskAsync(Uri peer, CancellationToken cancellationToken) =>
+        AskAsync(HttpMethod.Get, new Uri(peer, PeerProtocol.DiskPath), PeerJsonContext.Default.PeerDisk, cancellationToken);
 
     /// <summary>Requests a page of archived messages.</summary>
     /// <exception cref="PeerAnswerException">The node is unreachable, or cannot serve the request.</exception>
@@ -185,6 +163,19 @@ internal sealed partial class PeerClient : IDisposable
     }
 
     public void Dispose() => _http.Dispose();
+
+    private async Task<T> AskAsync<T>(HttpMethod method, Uri uri, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using HttpResponseMessage response = await SendAsync(method, uri, null, cancellationToken);
+            return await ReadAsync(response, type, cancellationToken);
+        }
+        catch (Exception exception) when (IsFailure(exception, cancellationToken))
+        {
+            throw Failed(uri, exception);
+        }
+    }
 
     private async Task<byte[]> ExchangeBytesAsync(
         HttpRequestMessage request, int bytesMax, ReceiveRate? rate, CancellationToken cancellationToken)

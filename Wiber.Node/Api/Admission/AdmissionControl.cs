@@ -169,7 +169,7 @@ internal sealed class AdmissionControl(
 
     private static Problem DiskFull(VoterDisk voter) => new(
         StatusCodes.Status507InsufficientStorage,
-        ProblemCode.DiskFull,
+        WiberErrorCodes.DiskFull,
         $"{DiskWatch.Describe(voter)}; nothing was stored. Delete a topic, lower its retention or free disk space; "
         + "writes then resume automatically");
 

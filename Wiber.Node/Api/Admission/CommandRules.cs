@@ -1,7 +1,6 @@
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
-using Wiber.Node.Api.Problems;
 using Wiber.Node.Background;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -101,7 +100,7 @@ internal sealed class CommandRules(LiveSettings settings, MessageBroker broker)
     public static Problem? Validate(MembershipChange change) =>
         change is MembershipChange.Add add && Encoding.UTF8.GetByteCount(add.Member.Host) > Membership.TextBytesMax
             ? new Problem(
-                StatusCodes.Status400BadRequest, ProblemCode.InvalidNode,
+                StatusCodes.Status400BadRequest, WiberErrorCodes.InvalidNode,
                 $"the host name is longer than the limit of {Membership.TextBytesMax} bytes")
             : null;
 

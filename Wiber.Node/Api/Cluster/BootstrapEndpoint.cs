@@ -18,7 +18,7 @@ internal sealed class BootstrapEndpoint(ClusterConfig cluster, NodeConfig self, 
         {
             throw new ProblemException(new Problem(
                 StatusCodes.Status409Conflict,
-                ProblemCode.InvalidConfig,
+                WiberErrorCodes.InvalidConfig,
                 $"the cluster.toml of {self.Id} lists {listed}; the request must list the same nodes, and go to the first one. "
                 + "If that file is outdated, install a current bundle"));
         }

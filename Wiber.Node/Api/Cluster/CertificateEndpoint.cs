@@ -41,5 +41,5 @@ internal sealed class CertificateEndpoint(NodeId self, NodeSecurity security)
     }
 
     private static ProblemException Conflict(string detail) =>
-        new(new Problem(StatusCodes.Status409Conflict, ProblemCode.InvalidConfig, detail));
+        new(new Problem(StatusCodes.Status409Conflict, WiberErrorCodes.InvalidConfig, detail));
 }

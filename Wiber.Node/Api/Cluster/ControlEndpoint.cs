@@ -50,7 +50,7 @@ internal sealed class ControlEndpoint(NodeConfig nodeConfig, NodeSecurity securi
         {
             throw new ProblemException(new Problem(
                 StatusCodes.Status409Conflict,
-                ProblemCode.InvalidConfig,
+                WiberErrorCodes.InvalidConfig,
                 $"{exception.Message}; the node would not start again, so it keeps running"));
         }
 
@@ -64,7 +64,7 @@ internal sealed class ControlEndpoint(NodeConfig nodeConfig, NodeSecurity securi
         {
             throw new ProblemException(new Problem(
                 StatusCodes.Status409Conflict,
-                ProblemCode.WrongNode,
+                WiberErrorCodes.WrongNode,
                 $"this is node {self.Id}, not \"{id}\"; send the request to the address of that node"));
         }
     }
@@ -77,7 +77,7 @@ internal sealed class ControlEndpoint(NodeConfig nodeConfig, NodeSecurity securi
         {
             throw new ProblemException(new Problem(
                 StatusCodes.Status403Forbidden,
-                ProblemCode.LocalOnly,
+                WiberErrorCodes.LocalOnly,
                 "a cluster without API tokens cannot be stopped or restarted over the API; enable tokens, or run `wiber stop` "
                 + "or `wiber restart` on the node's host"));
         }

@@ -1,4 +1,3 @@
-using System.Text.Json.Serialization;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Json;
@@ -55,7 +54,7 @@ internal sealed class InjectedFaults(NodeId self, ClusterConfig clusterConfig, P
     /// <exception cref="ProblemException">The body is malformed or outside the limits.</exception>
     public static async Task<NodeSlowdown> ReadAsync(HttpRequest request)
     {
-        NodeSlowdown wanted = await SmallBody.ReadAsync(request, SlowdownJsonContext.Default.NodeSlowdown, Malformed);
+        NodeSlowdown wanted = await SmallBody.ReadAsync(request, FaultJsonContext.Default.NodeSlowdown, Malformed);
         return FindProblem(wanted) is { } problem
             ? throw new ProblemException(Problem.InvalidArgument(problem))
             : wanted;
@@ -65,7 +64,7 @@ internal sealed class InjectedFaults(NodeId self, ClusterConfig clusterConfig, P
     public static async Task<ClockSkew> ReadSkewAsync(HttpRequest request)
     {
         ClockSkew wanted = await SmallBody.ReadAsync(
-            request, SkewJsonContext.Default.ClockSkew, detail => Problem.InvalidArgument($"{detail}; send {{\"clockSkewMs\": 5000}}"));
+            request, FaultJsonContext.Default.ClockSkew, detail => Problem.InvalidArgument($"{detail}; send {{\"clockSkewMs\": 5000}}"));
         return wanted.ClockSkewMs switch
         {
             0 => throw new ProblemException(Problem.InvalidArgument("specify a skew of at least 1 ms; to end a skew, heal the node")),
@@ -88,9 +87,3 @@ internal sealed class InjectedFaults(NodeId self, ClusterConfig clusterConfig, P
     private static Problem Malformed(string detail) => Problem.InvalidArgument(
         $"{detail}; send {{\"linkDelayMs\": 100, \"linkBitsPerSecond\": 10000000, \"diskDelayMs\": 200}}, or some of these fields");
 }
-
-/// <summary>Rejects unknown fields in a request. The type itself allows them, because a newer node's status may have more.</summary>
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow)]
-[JsonSerializable(typeof(NodeSlowdown))]
-internal sealed partial class SlowdownJsonContext : JsonSerializerContext;

@@ -84,7 +84,7 @@ internal sealed class IsolationEndpoint(
         {
             throw new ProblemException(new Problem(
                 StatusCodes.Status403Forbidden,
-                ProblemCode.LocalOnly,
+                WiberErrorCodes.LocalOnly,
                 $"this request is accepted only from the node's own machine, not from {client}"));
         }
     }

@@ -155,7 +155,7 @@ internal sealed class MemberChanges(
         {
             await ChangeAsync(request, new MembershipChange.Add(member), member.Id.Value, aborted);
         }
-        catch (ProblemException refusal) when (refusal.Problem.Code == ProblemCode.AlreadyMember)
+        catch (ProblemException refusal) when (refusal.Problem.Code == WiberErrorCodes.AlreadyMember)
         {
             // By the same request, which came twice at once?
             await WaitUntilCommittedAsync(member.Id.Value, aborted);
@@ -326,51 +326,51 @@ internal static class MemberProblems
         MembershipStatus.Committed => null,
         MembershipStatus.InProgress => InProgress(),
         MembershipStatus.AlreadyMember => Conflict(
-            ProblemCode.AlreadyMember,
+            WiberErrorCodes.AlreadyMember,
             $"{name} is already a member with a different address, disk id or role; remove it first, or choose another id"),
         MembershipStatus.UnknownMember => Unknown(name),
         MembershipStatus.WouldLoseQuorum => Conflict(
-            ProblemCode.WouldLoseQuorum,
+            WiberErrorCodes.WouldLoseQuorum,
             "the change would leave the cluster without a running majority of voters, so it could not store messages; "
             + "start the stopped nodes first"),
         MembershipStatus.TooMany => Conflict(
-            ProblemCode.TooManyNodes, $"the cluster has reached its limit of {Membership.MembersMax} members; remove a member first"),
+            WiberErrorCodes.TooManyNodes, $"the cluster has reached its limit of {Membership.MembersMax} members; remove a member first"),
         MembershipStatus.OutcomeUnknown => new Problem(
             StatusCodes.Status504GatewayTimeout,
-            ProblemCode.OutcomeUnknown,
+            WiberErrorCodes.OutcomeUnknown,
             "the membership change was not confirmed in time and may still take effect; check GET /v1/nodes, or retry the same request"),
         _ => throw new InvariantException($"internal error: unexpected result of a membership change: {status}"),
     };
 
     public static Problem Unknown(string name) => new(
-        StatusCodes.Status404NotFound, ProblemCode.UnknownNode, $"\"{name}\" is not a member of the cluster");
+        StatusCodes.Status404NotFound, WiberErrorCodes.UnknownNode, $"\"{name}\" is not a member of the cluster");
 
     public static Problem InProgress() => Conflict(
-        ProblemCode.ChangeInProgress, "another membership change is in progress, or the leader was just elected; retry shortly");
+        WiberErrorCodes.ChangeInProgress, "another membership change is in progress, or the leader was just elected; retry shortly");
 
     public static Problem Unreachable(string detail) => Conflict(
-        ProblemCode.NodeUnreachable, $"{detail}; start the node first");
+        WiberErrorCodes.NodeUnreachable, $"{detail}; start the node first");
 
-    public static Problem WrongNode(string detail) => Conflict(ProblemCode.WrongNode, detail);
+    public static Problem WrongNode(string detail) => Conflict(WiberErrorCodes.WrongNode, detail);
 
     public static Problem Replaced(string name) => new(
-        StatusCodes.Status410Gone, ProblemCode.AlreadyMember, $"another node is the member {name}; stop this node");
+        StatusCodes.Status410Gone, WiberErrorCodes.AlreadyMember, $"another node is the member {name}; stop this node");
 
     public static Problem OnlyVoter(string name) => Conflict(
-        ProblemCode.WouldLoseQuorum,
+        WiberErrorCodes.WouldLoseQuorum,
         $"{name} is the only voter, and a cluster without voters cannot store messages; add another node first");
 
     public static Problem IncompleteArchive(string name, IEnumerable<string> incomplete) => Conflict(
-        ProblemCode.WouldLoseQuorum,
+        WiberErrorCodes.WouldLoseQuorum,
         $"without {name}, no majority would have all messages, because the archive of {string.Join(", ", incomplete)} "
         + "is incomplete; retry after it is repaired, and run `wiber doctor` if this persists");
 
     public static Problem NoSuccessor() => Conflict(
-        ProblemCode.WouldLoseQuorum,
+        WiberErrorCodes.WouldLoseQuorum,
         "this node is the leader, and no other voter is available to take over; start or add another node first");
 
     public static Problem NoVoter(string name) => new(
-        StatusCodes.Status400BadRequest, ProblemCode.InvalidNode,
+        StatusCodes.Status400BadRequest, WiberErrorCodes.InvalidNode,
         $"{name} cannot become the leader because it is not a voter; choose a voter");
 
     private static Problem Conflict(string code, string detail) => new(StatusCodes.Status409Conflict, code, detail);

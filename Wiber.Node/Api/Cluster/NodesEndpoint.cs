@@ -1,4 +1,3 @@
-using System.Text.Json.Serialization;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Json;
@@ -21,7 +20,7 @@ internal sealed class NodesEndpoint(
 
     public async Task HandleAddAsync(HttpContext context)
     {
-        NewNode wanted = await SmallBody.ReadAsync(context.Request, NodesJsonContext.Default.NewNode, Invalid);
+        NewNode wanted = await SmallBody.ReadAsync(context.Request, RequestJsonContext.Default.NewNode, Invalid);
         var address = new NodeConfig
         {
             Id = wanted.Id,
@@ -82,7 +81,7 @@ internal sealed class NodesEndpoint(
 
     private static Problem Invalid(string detail) => new(
         StatusCodes.Status400BadRequest,
-        ProblemCode.InvalidNode,
+        WiberErrorCodes.InvalidNode,
         $"{detail}; expected {{\"id\", \"host\", \"port\", \"peerPort\"?, \"learner\"?}}, where ? marks an optional field");
 }
 
@@ -95,7 +94,7 @@ internal sealed class LeaderEndpoint(ReplicaLoop loop, MemberChanges changes)
 {
     public async Task HandleMoveAsync(HttpContext context)
     {
-        LeaderMove wanted = await SmallBody.ReadAsync(context.Request, NodesJsonContext.Default.LeaderMove, Invalid);
+        LeaderMove wanted = await SmallBody.ReadAsync(context.Request, RequestJsonContext.Default.LeaderMove, Invalid);
         await changes.MoveLeaderAsync(context.Request, wanted.Node, context.RequestAborted);
         ReplicaStatus status = loop.Status;
         var answer = new LeaderAnswer
@@ -108,18 +107,6 @@ internal sealed class LeaderEndpoint(ReplicaLoop loop, MemberChanges changes)
     }
 
     private static Problem Invalid(string detail) => new(
-        StatusCodes.Status400BadRequest, ProblemCode.InvalidNode,
+        StatusCodes.Status400BadRequest, WiberErrorCodes.InvalidNode,
         $"{detail}; send {{\"node\": ID}} to select the new leader, or {{}} for any voter");
 }
-
-/// <summary>
-/// Reads the bodies of <c>POST /v1/nodes</c> and <c>POST /v1/leader</c>. Unknown fields are refused: a misspelt one must not be
-/// ignored.
-/// </summary>
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
-    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    RespectNullableAnnotations = true)]
-[JsonSerializable(typeof(NewNode))]
-[JsonSerializable(typeof(LeaderMove))]
-internal sealed partial class NodesJsonContext : JsonSerializerContext;

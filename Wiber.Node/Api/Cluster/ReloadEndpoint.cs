@@ -36,7 +36,7 @@ internal sealed class ReloadEndpoint(NodeId self, LiveSettings settings, ILogger
         catch (ClusterConfigException exception)
         {
             throw new ProblemException(new Problem(
-                StatusCodes.Status409Conflict, ProblemCode.InvalidConfig, $"{exception.Message}; the previous settings remain in effect"));
+                StatusCodes.Status409Conflict, WiberErrorCodes.InvalidConfig, $"{exception.Message}; the previous settings remain in effect"));
         }
     }
 }

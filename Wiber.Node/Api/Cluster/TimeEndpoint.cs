@@ -57,7 +57,7 @@ internal static class TimeDocument
         LastSync = FindLastSync(status),
         SyncAttempts = status.SyncAttempts,
         SuccessfulSyncs = status.SuccessfulSyncs,
-        Peers = [.. status.Peers.Select(Describe)],
+        Peers = [.. status.Peers.Select(peer => peer with { DriftPpm = Round(peer.DriftPpm) })],
         NtpServers = [.. status.NtpServers.Select(Describe)],
 
         // Last, so that the time to build the rest does not count as network delay.
@@ -98,21 +98,6 @@ internal static class TimeDocument
         DeviationUs = Math.Round(skew.DeviationUs, 3),
         MinUs = skew.MinUs,
         MaxUs = skew.MaxUs,
-    };
-
-    private static Client.Api.PeerClock Describe(PeerClockStatus peer) => new()
-    {
-        Node = peer.Node,
-        Reached = peer.IsReached,
-        OffsetUs = peer.OffsetUs,
-        OffsetBoundUs = peer.OffsetBoundUs,
-        WallOffsetUs = peer.WallOffsetUs,
-        DelayUs = peer.DelayUs,
-        BoundUs = peer.BoundUs,
-        DriftPpm = Round(peer.DriftPpm),
-        AgeUs = peer.AgeUs,
-        Liar = peer.IsLiar,
-        OutsideUs = peer.OutsideUs,
     };
 
     private static NtpServerStatus Describe(NtpMeasurement server) =>

@@ -82,7 +82,7 @@ internal sealed class RelayPublisher(
         {
             return await StoreAsync(caller, topic, message);
         }
-        catch (ProblemException exception) when (exception.Problem.Code == ProblemCode.NotLeader)
+        catch (ProblemException exception) when (exception.Problem.Code == WiberErrorCodes.NotLeader)
         {
             return null;
         }

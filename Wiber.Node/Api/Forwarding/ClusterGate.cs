@@ -71,7 +71,7 @@ internal sealed class ClusterGate(
         return IsOtherCluster(expected)
             ? throw new ProblemException(new Problem(
                 StatusCodes.Status421MisdirectedRequest,
-                ProblemCode.OtherCluster,
+                WiberErrorCodes.OtherCluster,
                 $"the request is for cluster {expected}, but this node belongs to another cluster, {Id}; "
                 + "check where the address leads. To use that cluster, reconnect; if cluster.toml has an id, first run "
                 + "`wiber up --accept-cluster`, and install its workers again"))

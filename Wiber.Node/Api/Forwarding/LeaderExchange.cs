@@ -121,7 +121,7 @@ internal sealed class LeaderExchange : IDisposable
 
     private static Problem OutcomeUnknown(ForwardTarget target) => new(
         StatusCodes.Status504GatewayTimeout,
-        ProblemCode.OutcomeUnknown,
+        WiberErrorCodes.OutcomeUnknown,
         $"the request was forwarded to {target.Id} at {target.Address.Authority}, which did not respond, so it may or may not have been applied. "
         + "You can safely retry messages that have ids, or a producer id and sequence number: they are deduplicated");
 

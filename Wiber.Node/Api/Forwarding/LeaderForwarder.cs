@@ -61,7 +61,7 @@ internal sealed class LeaderForwarder(
                 await handle(context);
                 return;
             }
-            catch (ProblemException exception) when (exception.Problem.Code == ProblemCode.NotLeader)
+            catch (ProblemException exception) when (exception.Problem.Code == WiberErrorCodes.NotLeader)
             {
                 if (ForwardedBody.IsIn(request))
                 {

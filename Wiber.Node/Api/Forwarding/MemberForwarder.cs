@@ -66,7 +66,7 @@ internal sealed class MemberForwarder(
         {
             await exchange.Value.TryAskAsync(context, new ForwardTarget(id, address, cluster.Id, IsNamed: true));
         }
-        catch (ProblemException exception) when (exception.Problem.Code == ProblemCode.NoLeader)
+        catch (ProblemException exception) when (exception.Problem.Code == WiberErrorCodes.NoLeader)
         {
             await RejectAsync(context, failure, isDown: false);
         }
@@ -76,6 +76,6 @@ internal sealed class MemberForwarder(
     {
         context.Response.Headers[UnreachableHeader] = isDown ? "down" : "unknown";
         return ProblemWriter.WriteAsync(context, new Problem(
-            StatusCodes.Status503ServiceUnavailable, ProblemCode.NodeUnreachable, $"{reason}, so the request was not applied"));
+            StatusCodes.Status503ServiceUnavailable, WiberErrorCodes.NodeUnreachable, $"{reason}, so the request was not applied"));
     }
 }

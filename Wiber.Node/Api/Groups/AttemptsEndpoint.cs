@@ -33,7 +33,7 @@ internal sealed class AttemptsEndpoint(
     {
         string group = GroupPath.Group(context);
         GroupAttempt wanted = await SmallBody.ReadAsync(
-            context.Request, GroupsJsonContext.Default.GroupAttempt, GroupProblems.Invalid, SmallBody.LargeBytesMax);
+            context.Request, RequestJsonContext.Default.GroupAttempt, GroupProblems.Invalid, SmallBody.LargeBytesMax);
         Caller.Of(context.Request).Require(ClientAction.ReadTopic, wanted.Topic);
         GroupPath.RequireMember(wanted.Member, wanted.JoinedAt);
         GroupProblems.RequireRange(wanted.Attempt, "attempt", 0, int.MaxValue);
@@ -99,7 +99,7 @@ internal sealed class AttemptsEndpoint(
             : wanted.Offset < 0 || wanted.Offset >= bounds.EndOffset
             ? throw new ProblemException(new Problem(
                 StatusCodes.Status409Conflict,
-                ProblemCode.OffsetOutOfRange,
+                WiberErrorCodes.OffsetOutOfRange,
                 $"there is no message at offset {wanted.Offset}: "
                 + $"partition {wanted.Partition} of topic \"{wanted.Topic}\" has end offset {bounds.EndOffset}"))
             : new TopicPartition(topic.Number, wanted.Partition);

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Broker;
@@ -178,20 +176,3 @@ internal sealed class GroupPartitions(MessageBroker broker, Caller caller)
     /// <summary>The name of a topic that was found before.</summary>
     public string NameOf(TopicPartition partition) => _names[partition.Topic];
 }
-
-/// <summary>Reads the bodies of requests about consumer groups. Unknown fields are refused: a misspelt one must not be ignored.</summary>
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
-    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    RespectNullableAnnotations = true,
-    Converters = [typeof(TimestampConverter)])]
-[JsonSerializable(typeof(GroupJoin))]
-[JsonSerializable(typeof(GroupHeartbeat))]
-[JsonSerializable(typeof(GroupCommit))]
-[JsonSerializable(typeof(GroupAttempt))]
-[JsonSerializable(typeof(GroupReset))]
-[JsonSerializable(typeof(LeaseRequest))]
-[JsonSerializable(typeof(JobSelection))]
-[JsonSerializable(typeof(QueueLimit))]
-[JsonSerializable(typeof(QueuePolicy))]
-internal sealed partial class GroupsJsonContext : JsonSerializerContext;

@@ -49,7 +49,7 @@ internal sealed class GroupMembersEndpoint(
     {
         (string group, string member) = (GroupPath.Group(context), GroupPath.Member(context));
         GroupJoin wanted = await SmallBody.ReadAsync(
-            context.Request, GroupsJsonContext.Default.GroupJoin, GroupProblems.Invalid, SmallBody.LargeBytesMax);
+            context.Request, RequestJsonContext.Default.GroupJoin, GroupProblems.Invalid, SmallBody.LargeBytesMax);
         SmallBody.RequireNoNull(wanted.Topics, "topics", GroupProblems.Invalid);
         int sessionTimeoutMs = wanted.SessionTimeoutMs ?? SessionTimeoutMsDefault;
         var join = new JoinGroup(
@@ -79,7 +79,7 @@ internal sealed class GroupMembersEndpoint(
         Query.AllowOnly(context.Request, "waitMs");
         int waitMs = (int)(Query.Milliseconds(context.Request, "waitMs", ApiLimits.WaitMsMax) ?? 0);
         GroupHeartbeat heartbeat = await SmallBody.ReadAsync(
-            context.Request, GroupsJsonContext.Default.GroupHeartbeat, GroupProblems.Invalid, SmallBody.LargeBytesMax);
+            context.Request, RequestJsonContext.Default.GroupHeartbeat, GroupProblems.Invalid, SmallBody.LargeBytesMax);
         var joinedAt = new LogIndex((ulong)heartbeat.JoinedAt);
         leadership.Require(context.Request);
         MemberAssignment? applied = broker.Groups.FindAssignment(group, member);

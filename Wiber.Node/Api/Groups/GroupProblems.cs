@@ -15,18 +15,18 @@ internal static class GroupProblems
     /// <summary>The stable code of a refusal.</summary>
     public static string CodeOf(GroupStatus status) => status switch
     {
-        GroupStatus.UnknownGroup => ProblemCode.UnknownGroup,
-        GroupStatus.UnknownMember => ProblemCode.UnknownMember,
-        GroupStatus.Fenced => ProblemCode.MemberReplaced,
-        GroupStatus.NotOwner => ProblemCode.NotOwner,
-        GroupStatus.UnknownPartition => ProblemCode.UnknownPartition,
-        GroupStatus.OffsetOutOfRange => ProblemCode.OffsetOutOfRange,
+        GroupStatus.UnknownGroup => WiberErrorCodes.UnknownGroup,
+        GroupStatus.UnknownMember => WiberErrorCodes.UnknownMember,
+        GroupStatus.Fenced => WiberErrorCodes.MemberReplaced,
+        GroupStatus.NotOwner => WiberErrorCodes.NotOwner,
+        GroupStatus.UnknownPartition => WiberErrorCodes.UnknownPartition,
+        GroupStatus.OffsetOutOfRange => WiberErrorCodes.OffsetOutOfRange,
         GroupStatus.GroupActive or GroupStatus.OtherKind or GroupStatus.QueueInUse
-            or GroupStatus.PartitionsAssigned => ProblemCode.GroupActive,
-        GroupStatus.NotQueue or GroupStatus.NotPausable => ProblemCode.InvalidArgument,
+            or GroupStatus.PartitionsAssigned => WiberErrorCodes.GroupActive,
+        GroupStatus.NotQueue or GroupStatus.NotPausable => WiberErrorCodes.InvalidArgument,
         GroupStatus.TooManyGroups or GroupStatus.TooManyMembers or GroupStatus.TooManySubscriptions
             or GroupStatus.TooManyPartitions or GroupStatus.TooManyOffsets
-            or GroupStatus.TooMuchMetadata or GroupStatus.TooManyCancelled => ProblemCode.TooManyInGroup,
+            or GroupStatus.TooMuchMetadata or GroupStatus.TooManyCancelled => WiberErrorCodes.TooManyInGroup,
         _ => throw new InvariantException($"internal error: {status} is not an error status"),
     };
 
@@ -40,7 +40,7 @@ internal static class GroupProblems
     }
 
     public static Problem TooManyGroups(int max) => new(
-        StatusCodes.Status409Conflict, ProblemCode.TooManyInGroup,
+        StatusCodes.Status409Conflict, WiberErrorCodes.TooManyInGroup,
         $"the cluster has reached its limit of {max} consumer groups; delete unused groups"
         + (max < GroupLimits.GroupsMax ? ", or raise limits.groups_max" : ""));
 

@@ -76,7 +76,7 @@ internal sealed class GroupsEndpoint(
     {
         string group = GroupPath.Group(context);
         GroupCommit wanted = await SmallBody.ReadAsync(
-            context.Request, GroupsJsonContext.Default.GroupCommit, GroupProblems.Invalid, SmallBody.LargeBytesMax);
+            context.Request, RequestJsonContext.Default.GroupCommit, GroupProblems.Invalid, SmallBody.LargeBytesMax);
         SmallBody.RequireNoNull(wanted.Offsets, "offsets", GroupProblems.Invalid);
         GroupPath.RequireMember(wanted.Member, wanted.JoinedAt);
         leadership.Require(context.Request);
@@ -140,7 +140,7 @@ internal sealed class GroupsEndpoint(
     public async Task HandleResetAsync(HttpContext context)
     {
         string group = GroupPath.Group(context);
-        GroupReset wanted = await SmallBody.ReadAsync(context.Request, GroupsJsonContext.Default.GroupReset, GroupProblems.Invalid);
+        GroupReset wanted = await SmallBody.ReadAsync(context.Request, RequestJsonContext.Default.GroupReset, GroupProblems.Invalid);
         Caller.Of(context.Request).Require(ClientAction.ReadTopic, wanted.Topic);
         leadership.Require(context.Request);
 
@@ -201,7 +201,7 @@ internal sealed class GroupsEndpoint(
     public async Task HandleLimitAsync(HttpContext context)
     {
         string group = GroupPath.Group(context);
-        QueueLimit wanted = await SmallBody.ReadAsync(context.Request, GroupsJsonContext.Default.QueueLimit, GroupProblems.Invalid);
+        QueueLimit wanted = await SmallBody.ReadAsync(context.Request, RequestJsonContext.Default.QueueLimit, GroupProblems.Invalid);
         GroupProblems.RequireRange(wanted.MaxRunning, "maxRunning", 0, QueueLimits.JobsPerQueue);
         leadership.Require(context.Request);
         await gate.ConfirmQueueAsync(group, context.RequestAborted);

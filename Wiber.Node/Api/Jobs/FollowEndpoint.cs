@@ -46,7 +46,7 @@ internal sealed class FollowEndpoint(
         {
             throw new ProblemException(new Problem(
                 StatusCodes.Status409Conflict,
-                ProblemCode.TooManyInGroup,
+                WiberErrorCodes.TooManyInGroup,
                 $"the limit of followed jobs is reached: {FollowTable.JobsPerTokenMax} per token, {FollowTable.JobsPerQueueMax} per queue "
                 + $"and {FollowTable.JobsMax} in all queues; stop following another job"));
         }

@@ -62,7 +62,7 @@ internal sealed class JobsEndpoint(
         HttpContext context, bool cancels, Func<string, FoundJob[], Task<JobSpan[]>>? change, JobStatusQuery? query = null)
     {
         JobSelection wanted = await SmallBody.ReadAsync(
-            context.Request, GroupsJsonContext.Default.JobSelection, GroupProblems.Invalid, SmallBody.LargeBytesMax);
+            context.Request, RequestJsonContext.Default.JobSelection, GroupProblems.Invalid, SmallBody.LargeBytesMax);
         GroupProblems.RequireRange(JobRequest.Count(wanted.Jobs, "jobs"), "the number of jobs", 0, WiberClient.JobsPerRequest);
         if (change is not null)
         {
@@ -157,7 +157,7 @@ internal sealed class JobsEndpoint(
                 ? Problem.UnknownPartition(range.Topic, range.Partition)
             : last >= bounds.HighWatermark ? new Problem(
                 StatusCodes.Status409Conflict,
-                ProblemCode.OffsetOutOfRange,
+                WiberErrorCodes.OffsetOutOfRange,
                 $"offset {last} is past the end of {range.Topic}/{range.Partition} (end offset {bounds.HighWatermark})")
             : !isRead(partition.Topic) ? GroupProblems.Invalid(
                 $"queue \"{queue}\" does not read topic \"{range.Topic}\"; check the names, or start a worker for that topic")

@@ -37,7 +37,7 @@ internal sealed class LeasesEndpoint(
         Query.AllowOnly(context.Request, "waitMs");
         int waitMs = (int)(Query.Milliseconds(context.Request, "waitMs", ApiLimits.WaitMsMax) ?? 0);
         LeaseRequest wanted = await SmallBody.ReadAsync(
-            context.Request, GroupsJsonContext.Default.LeaseRequest, GroupProblems.Invalid, SmallBody.LargeBytesMax);
+            context.Request, RequestJsonContext.Default.LeaseRequest, GroupProblems.Invalid, SmallBody.LargeBytesMax);
         var request = new JobRequest(group, member, wanted, broker.Jobs.FindPolicy(group));
         leadership.Require(context.Request);
         if (wanted.Max > 0)

@@ -38,7 +38,7 @@ internal sealed class QueueStepRunner(
     private static bool IsRejection(Problems.Problem problem) =>
         problem.Status is (>= StatusCodes.Status400BadRequest and < StatusCodes.Status500InternalServerError)
             or StatusCodes.Status507InsufficientStorage
-        && problem.Code != ProblemCode.Overloaded;
+        && problem.Code != WiberErrorCodes.Overloaded;
 
     private async Task StoreAsync(QueueStep.Store step, HttpRequest request)
     {
@@ -72,7 +72,7 @@ internal sealed class QueueStepRunner(
         {
             await publisher.ForeseeAsync(topic, request.HttpContext.RequestAborted);
         }
-        catch (ProblemException error) when (kind == WriteKind.Letter && error.Problem.Code == ProblemCode.UnknownTopic)
+        catch (ProblemException error) when (kind == WriteKind.Letter && error.Problem.Code == WiberErrorCodes.UnknownTopic)
         {
             // A client would attribute that code to the topic that it consumes, and retry.
             throw new ProblemException(GroupProblems.Invalid($"the dead-letter topic is not available: {error.Problem.Detail}"));

@@ -118,7 +118,7 @@ internal sealed class QueuesEndpoint(
     /// <summary>Runs a change that returns a warning or null, and responds with the queue.</summary>
     private async Task ChangeAsync(HttpContext context, Func<Caller, string, QueuePolicy, Task<string?>> change)
     {
-        QueuePolicy wanted = await SmallBody.ReadAsync(context.Request, GroupsJsonContext.Default.QueuePolicy, GroupProblems.Invalid);
+        QueuePolicy wanted = await SmallBody.ReadAsync(context.Request, RequestJsonContext.Default.QueuePolicy, GroupProblems.Invalid);
         leadership.Require(context.Request);
 
         // A new leader may not have applied the policy that the request is compared with.

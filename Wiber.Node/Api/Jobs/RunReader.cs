@@ -18,7 +18,7 @@ namespace Wiber.Node.Api.Jobs;
 internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, Caller caller)
 {
     public static ProblemException Unknown(string detail) =>
-        new(new Problem(StatusCodes.Status404NotFound, ProblemCode.UnknownJob, detail));
+        new(new Problem(StatusCodes.Status404NotFound, WiberErrorCodes.UnknownJob, detail));
 
     /// <summary>
     /// Finds a run by <c>QUEUE/ID</c> of its first job, by <c>SCHEDULE@TIME</c>, or by a schedule's name for its latest.

@@ -1,6 +1,5 @@
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
@@ -26,7 +25,7 @@ internal static class StartedJobs
 
         return IsKnown(broker, queue, outcome.Topic, message) ? null : new Problem(
             StatusCodes.Status409Conflict,
-            ProblemCode.QueueDeleted,
+            WiberErrorCodes.QueueDeleted,
             $"queue \"{queue}\" was deleted during the start; the message is stored in topic \"{outcome.Topic}\", but no queue will run "
             + "it unless it is declared with the existing messages. Start the job again, with a new id if it has one");
     }

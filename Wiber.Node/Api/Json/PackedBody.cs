@@ -46,7 +46,7 @@ internal sealed class PackedBody(RequestDelegate next)
         "identity" => packed,
         _ => throw new ProblemException(new Problem(
             StatusCodes.Status415UnsupportedMediaType,
-            ProblemCode.UnsupportedContentType,
+            WiberErrorCodes.UnsupportedContentType,
             $"unsupported content encoding \"{encoding}\"; use gzip, deflate or br, or send the body uncompressed")),
     };
 }

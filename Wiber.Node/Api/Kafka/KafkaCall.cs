@@ -57,7 +57,7 @@ internal sealed record KafkaCall(
 
     /// <summary>Like <see cref="Admit(ClientAction, string)"/>, but does not validate the name.</summary>
     public KafkaError Authorize(ClientAction action, string resource) =>
-        Admission.Admit(new Operation(Access.Caller, action, resource)) is { Code: Problems.ProblemCode.Forbidden } problem
+        Admission.Admit(new Operation(Access.Caller, action, resource)) is { Code: WiberErrorCodes.Forbidden } problem
             ? KafkaProblems.OfAdmission(problem, action)
             : KafkaError.None;
 

@@ -6,7 +6,6 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker;
 using Wiber.Node.Replica;
 using Problem = Wiber.Node.Api.Problems.Problem;
-using ProblemCode = Wiber.Node.Api.Problems.ProblemCode;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -22,16 +21,16 @@ internal static class KafkaProblems
     /// <summary>The code for an operation that admission rejected.</summary>
     public static KafkaError OfAdmission(Problem problem, ClientAction action) => (problem.Code, ActionRules.KindOf(action)) switch
     {
-        (ProblemCode.Unauthorized or ProblemCode.Forbidden, ResourceKind.Topic) => KafkaError.TopicAuthorizationFailed,
-        (ProblemCode.Unauthorized or ProblemCode.Forbidden, ResourceKind.Group) => KafkaError.GroupAuthorizationFailed,
-        (ProblemCode.Unauthorized or ProblemCode.Forbidden, ResourceKind.TransactionalId) =>
+        (WiberErrorCodes.Unauthorized or WiberErrorCodes.Forbidden, ResourceKind.Topic) => KafkaError.TopicAuthorizationFailed,
+        (WiberErrorCodes.Unauthorized or WiberErrorCodes.Forbidden, ResourceKind.Group) => KafkaError.GroupAuthorizationFailed,
+        (WiberErrorCodes.Unauthorized or WiberErrorCodes.Forbidden, ResourceKind.TransactionalId) =>
             KafkaError.TransactionalIdAuthorizationFailed,
-        (ProblemCode.Unauthorized or ProblemCode.Forbidden, _) => KafkaError.ClusterAuthorizationFailed,
-        (ProblemCode.InvalidArgument, ResourceKind.Group) => KafkaError.InvalidGroupId,
-        (ProblemCode.NotReady, ResourceKind.Group) => KafkaError.CoordinatorNotAvailable,
+        (WiberErrorCodes.Unauthorized or WiberErrorCodes.Forbidden, _) => KafkaError.ClusterAuthorizationFailed,
+        (WiberErrorCodes.InvalidArgument, ResourceKind.Group) => KafkaError.InvalidGroupId,
+        (WiberErrorCodes.NotReady, ResourceKind.Group) => KafkaError.CoordinatorNotAvailable,
 
         // As in Kafka, a name is invalid only to a client that creates the topic. To the others the topic does not exist.
-        (ProblemCode.InvalidTopic, _) when action != ClientAction.CreateTopic => KafkaError.UnknownTopicOrPartition,
+        (WiberErrorCodes.InvalidTopic, _) when action != ClientAction.CreateTopic => KafkaError.UnknownTopicOrPartition,
         _ => Of(problem),
     };
 
@@ -74,20 +73,20 @@ internal static class KafkaProblems
 
     private static KafkaError Of(string? code) => code switch
     {
-        ProblemCode.NotLeader or ProblemCode.NoLeader => KafkaError.NotLeaderOrFollower,
-        ProblemCode.NotReady => KafkaError.LeaderNotAvailable,
-        ProblemCode.OutcomeUnknown => KafkaError.RequestTimedOut,
-        ProblemCode.Overloaded => KafkaError.NotEnoughReplicas,
-        ProblemCode.QuotaExceeded => KafkaError.PolicyViolation,
-        ProblemCode.DiskFull => KafkaError.KafkaStorageError,
-        ProblemCode.UnknownTopic or ProblemCode.UnknownPartition => KafkaError.UnknownTopicOrPartition,
-        ProblemCode.TopicExists => KafkaError.TopicAlreadyExists,
-        ProblemCode.InvalidTopic => KafkaError.InvalidTopicException,
-        ProblemCode.TooManyTopics or ProblemCode.TooManyPartitions or ProblemCode.TooManyDelayed => KafkaError.PolicyViolation,
-        ProblemCode.InvalidArgument => KafkaError.InvalidConfig,
-        ProblemCode.TooLarge => KafkaError.MessageTooLarge,
-        ProblemCode.InvalidMessage => KafkaError.InvalidRecord,
-        ProblemCode.Unauthorized or ProblemCode.Forbidden => KafkaError.TopicAuthorizationFailed,
+        WiberErrorCodes.NotLeader or WiberErrorCodes.NoLeader => KafkaError.NotLeaderOrFollower,
+        WiberErrorCodes.NotReady => KafkaError.LeaderNotAvailable,
+        WiberErrorCodes.OutcomeUnknown => KafkaError.RequestTimedOut,
+        WiberErrorCodes.Overloaded => KafkaError.NotEnoughReplicas,
+        WiberErrorCodes.QuotaExceeded => KafkaError.PolicyViolation,
+        WiberErrorCodes.DiskFull => KafkaError.KafkaStorageError,
+        WiberErrorCodes.UnknownTopic or WiberErrorCodes.UnknownPartition => KafkaError.UnknownTopicOrPartition,
+        WiberErrorCodes.TopicExists => KafkaError.TopicAlreadyExists,
+        WiberErrorCodes.InvalidTopic => KafkaError.InvalidTopicException,
+        WiberErrorCodes.TooManyTopics or WiberErrorCodes.TooManyPartitions or WiberErrorCodes.TooManyDelayed => KafkaError.PolicyViolation,
+        WiberErrorCodes.InvalidArgument => KafkaError.InvalidConfig,
+        WiberErrorCodes.TooLarge => KafkaError.MessageTooLarge,
+        WiberErrorCodes.InvalidMessage => KafkaError.InvalidRecord,
+        WiberErrorCodes.Unauthorized or WiberErrorCodes.Forbidden => KafkaError.TopicAuthorizationFailed,
         _ => KafkaError.UnknownServerError,
     };
 }

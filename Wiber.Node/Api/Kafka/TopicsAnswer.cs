@@ -248,7 +248,7 @@ internal sealed class TopicsAnswer(
         {
             return ((short)exception.Error, call.ErrorMessage(exception.Message));
         }
-        catch (ProblemException exception) when (exception.Problem.Code == ProblemCode.TopicExists)
+        catch (ProblemException exception) when (exception.Problem.Code == WiberErrorCodes.TopicExists)
         {
             return ((short)KafkaError.TopicAlreadyExists, call.ErrorMessage($"Topic '{topic}' already exists."));
         }

@@ -58,10 +58,10 @@ internal sealed class ProblemMiddleware(RequestDelegate next, FatalErrors fatal,
         return response.StatusCode switch
         {
             StatusCodes.Status404NotFound =>
-                new Problem(response.StatusCode, ProblemCode.UnknownPath, $"unknown path {context.Request.Path}"),
+                new Problem(response.StatusCode, WiberErrorCodes.UnknownPath, $"unknown path {context.Request.Path}"),
             StatusCodes.Status405MethodNotAllowed => new Problem(
                 response.StatusCode,
-                ProblemCode.MethodNotAllowed,
+                WiberErrorCodes.MethodNotAllowed,
                 $"{context.Request.Path} does not support {context.Request.Method}; allowed methods: {response.Headers.Allow}"),
             _ => null,
         };
@@ -70,15 +70,15 @@ internal sealed class ProblemMiddleware(RequestDelegate next, FatalErrors fatal,
     /// <summary>What a client is told when something is wrong with the node.</summary>
     public static Problem InternalError => new(
         StatusCodes.Status500InternalServerError,
-        ProblemCode.InternalError,
+        WiberErrorCodes.InternalError,
         "the node encountered an internal error; see its log for details");
 
     private static Problem FromServer(BadHttpRequestException exception) => exception.StatusCode switch
     {
         StatusCodes.Status413PayloadTooLarge => Problem.TooLarge($"the request body exceeds the limit of {LingeringClose.BytesMax} bytes"),
         StatusCodes.Status408RequestTimeout => new Problem(
-            exception.StatusCode, ProblemCode.TooSlow, "the request timed out because its body arrived too slowly"),
-        _ => new Problem(StatusCodes.Status400BadRequest, ProblemCode.InvalidArgument, exception.Message),
+            exception.StatusCode, WiberErrorCodes.TooSlow, "the request timed out because its body arrived too slowly"),
+        _ => new Problem(StatusCodes.Status400BadRequest, WiberErrorCodes.InvalidArgument, exception.Message),
     };
 
     private static async Task AnswerAsync(HttpContext context, Problem problem)

@@ -34,7 +34,7 @@ internal sealed class PublishConnectionEndpoint(
             context.Response.Headers.Upgrade = PublishFrame.Protocol;
             await ProblemWriter.WriteAsync(context, new Problem(
                 StatusCodes.Status426UpgradeRequired,
-                ProblemCode.InvalidArgument,
+                WiberErrorCodes.InvalidArgument,
                 $"this path requires a connection upgrade to {PublishFrame.Protocol}; "
                 + "to publish over plain HTTP, use POST /v1/topics/TOPIC/messages"));
             return;
@@ -121,7 +121,7 @@ internal sealed class PublishConnection(
         else if (message.IsJob && result.Outcome is { IsStored: true } repeated && StartedJobs.IsNotQueued(broker, repeated.Topic, repeated, 0))
         {
             // The client repeats the start on the queue's route, which returns the result.
-            Refuse(message.Number, new(StatusCodes.Status409Conflict, ProblemCode.IdConflict, IdConflicts.DescribeNotQueued("of the job")), message);
+            Refuse(message.Number, new(StatusCodes.Status409Conflict, WiberErrorCodes.IdConflict, IdConflicts.DescribeNotQueued("of the job")), message);
         }
         else if (result.Outcome is { IsStored: true } outcome && outcome[0].Duplicate)
         {

@@ -211,7 +211,7 @@ internal static class RequestContentType
 
     private static ProblemException Unsupported(string mediaType, string wanted) => new(new Problem(
         StatusCodes.Status415UnsupportedMediaType,
-        ProblemCode.UnsupportedContentType,
+        WiberErrorCodes.UnsupportedContentType,
         $"unsupported content type \"{mediaType}\"; send {wanted}"));
 }
 

@@ -60,7 +60,7 @@ internal static class PublishProblems
 
     public static Problem OutcomeUnknown() => new(
         StatusCodes.Status504GatewayTimeout,
-        ProblemCode.OutcomeUnknown,
+        WiberErrorCodes.OutcomeUnknown,
         "the write was not confirmed in time, so it may or may not have been stored. "
         + $"To avoid duplicates, retry with the same message id, or the same {WiberHeaders.Producer} and {WiberHeaders.Sequence}");
 
@@ -73,7 +73,7 @@ internal static class PublishProblems
         if (conflicts.Describe("keepFirst=true") is { } detail)
         {
             throw new ProblemException(
-                new Problem(StatusCodes.Status409Conflict, ProblemCode.IdConflict, detail) { WriteResults = writeResults });
+                new Problem(StatusCodes.Status409Conflict, WiberErrorCodes.IdConflict, detail) { WriteResults = writeResults });
         }
     }
 
@@ -103,12 +103,12 @@ internal static class PublishProblems
     /// <summary>No message can be delayed for now.</summary>
     public static Problem TooManyDelayed(int max) => new(
         StatusCodes.Status409Conflict,
-        ProblemCode.TooManyDelayed,
+        WiberErrorCodes.TooManyDelayed,
         $"the cluster has reached its limit of {max} delayed messages, so nothing was stored; retry after some have been delivered");
 
     public static Problem TooManyAborted() => new(
         StatusCodes.Status409Conflict,
-        ProblemCode.TooManyAborted,
+        WiberErrorCodes.TooManyAborted,
         $"the cluster has reached its limit of {TransactionLimits.RangesOfAllMax} offset ranges of aborted and open "
         + "transactions, so nothing was stored; delete old messages or set a retention limit in topics with aborted ones");
 
@@ -129,12 +129,12 @@ internal static class PublishProblems
         ApplyStatus.Stored or ApplyStatus.DuplicateBatch or ApplyStatus.TopicCreated or ApplyStatus.TopicExists => null,
         ApplyStatus.SequenceTooOld => new Problem(
             StatusCodes.Status409Conflict,
-            ProblemCode.SequenceTooOld,
+            WiberErrorCodes.SequenceTooOld,
             $"this sequence number cannot be deduplicated: the producer has since sent more than {BrokerLimits.SequencesPerProducer} later "
             + "ones, or partitions were added. An earlier attempt may or may not have been stored"),
         ApplyStatus.SequenceReused => new Problem(
             StatusCodes.Status409Conflict,
-            ProblemCode.SequenceReused,
+            WiberErrorCodes.SequenceReused,
             "this producer already used the sequence number for different messages, so nothing was stored; use a new sequence number"),
         ApplyStatus.TooManyTopics or ApplyStatus.TooManyPartitions => TopicProblems.Of(outcome, outcome.Topic),
         ApplyStatus.MessageTooLarge => Problem.TooLarge(
@@ -144,7 +144,7 @@ internal static class PublishProblems
         ApplyStatus.ConditionFailed => ConditionFailed(outcome),
         ApplyStatus.UnknownParent => new Problem(
             StatusCodes.Status404NotFound,
-            ProblemCode.UnknownJob,
+            WiberErrorCodes.UnknownJob,
             $"the queue of {JobStart.ReadParent(outcome.OpenBatch()).Parent} does not know that job, or a queue was deleted, "
             + "so nothing was started"),
         ApplyStatus.RunTooLarge => RunConflict(
@@ -173,7 +173,7 @@ internal static class PublishProblems
 
     private static Problem RunConflict(ApplyOutcome outcome, string cause) => new(
         StatusCodes.Status409Conflict,
-        ProblemCode.RunConflict,
+        WiberErrorCodes.RunConflict,
         $"no job of this request was started for {JobStart.ReadParent(outcome.OpenBatch()).Parent}, because {cause}");
 
     /// <summary>Omits the actual offset: the caller may lack the right to read.</summary>
@@ -185,13 +185,13 @@ internal static class PublishProblems
             : $"the key's current offset is not {expected} in {outcome.Topic}/{outcome.Partition}";
         return new Problem(
             StatusCodes.Status409Conflict,
-            ProblemCode.ConditionFailed,
+            WiberErrorCodes.ConditionFailed,
             $"{conflict}, so nothing was stored; read the current value before you retry");
     }
 
     private static Problem PartlyStored(ApplyOutcome rejected, Problem cause) => new(
         StatusCodes.Status504GatewayTimeout,
-        ProblemCode.OutcomeUnknown,
+        WiberErrorCodes.OutcomeUnknown,
         $"partition {rejected.Partition} of topic \"{rejected.Topic}\" rejected its messages with {cause.Code}, but other partitions "
         + "stored theirs; read the topic before you send them again");
 }

@@ -51,7 +51,7 @@ internal sealed partial class Publisher
         {
             throw new ProblemException(new Problem(
                 StatusCodes.Status409Conflict,
-                ProblemCode.SequenceTooOld,
+                WiberErrorCodes.SequenceTooOld,
                 "this sequence number cannot be deduplicated: an earlier request with it went to another partition than its keys are "
                 + "in now. That request may or may not have been stored"));
         }

@@ -72,7 +72,7 @@ internal sealed partial class Publisher
         {
             throw new ProblemException(new Problem(
                 StatusCodes.Status409Conflict,
-                ProblemCode.IdConflict,
+                WiberErrorCodes.IdConflict,
                 $"the ID \"{TerminalText.Escape(conflict)}\" belongs to a delayed message with another payload, so nothing was stored; "
                 + "use a new ID, or cancel the delayed message"));
         }

@@ -121,7 +121,7 @@ internal sealed class OwnerRelease(
             {
                 await topics.DeleteAsync(caller, topic);
             }
-            catch (ProblemException error) when (error.Problem.Code == ProblemCode.UnknownTopic)
+            catch (ProblemException error) when (error.Problem.Code == WiberErrorCodes.UnknownTopic)
             {
                 // An earlier attempt of this request has deleted it.
             }
@@ -132,12 +132,12 @@ internal sealed class OwnerRelease(
     {
         (OwnedResource.Topics, [var first, ..] left) => new Problem(
             StatusCodes.Status409Conflict,
-            ProblemCode.TopicExists,
+            WiberErrorCodes.TopicExists,
             $"kept the topics that an admin created or that the token only publishes to ({left.Length}, such as \"{first}\"), "
                 + "because others may use them; delete them by name"),
         (OwnedResource.Groups, [var first, ..] left) => new Problem(
             StatusCodes.Status409Conflict,
-            ProblemCode.GroupActive,
+            WiberErrorCodes.GroupActive,
             $"kept the groups that are in use ({left.Length}, such as \"{first}\"); "
                 + "stop their consumers or revoke the token, and retry after their sessions have expired"),
         (OwnedResource.Schedules, _) when broker.Schedules.CountByOwner().ContainsKey(owner) =>

@@ -34,8 +34,8 @@ internal static class QuotaProblems
             // Released clients retry this code without treating it as an outage.
             OwnedResource.PublishRate => Problem.Overloaded() with { Status = StatusCodes.Status429TooManyRequests, Detail = detail },
             OwnedResource.Connections =>
-                new Problem(StatusCodes.Status429TooManyRequests, ProblemCode.QuotaExceeded, detail) { RetryAfterSeconds = 1 },
-            _ => new Problem(StatusCodes.Status409Conflict, ProblemCode.QuotaExceeded, detail),
+                new Problem(StatusCodes.Status429TooManyRequests, WiberErrorCodes.QuotaExceeded, detail) { RetryAfterSeconds = 1 },
+            _ => new Problem(StatusCodes.Status409Conflict, WiberErrorCodes.QuotaExceeded, detail),
         };
     }
 }

@@ -49,7 +49,7 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
         {
             await PassAsync(context, isConfirmed ? Local : consistency);
         }
-        catch (ProblemException error) when (consistency == Linearizable && error.Problem.Code == ProblemCode.NoLeader)
+        catch (ProblemException error) when (consistency == Linearizable && error.Problem.Code == WiberErrorCodes.NoLeader)
         {
             throw new ProblemException(error.Problem with { Detail = error.Problem.Detail + Remedies.ReadLocally + Remedies.LocalParameter });
         }

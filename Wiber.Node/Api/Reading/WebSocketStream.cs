@@ -42,7 +42,7 @@ internal sealed class WebSocketStream(HttpContext context, WebSocket socket, IMe
 
         // Whatever is not foreseen is a defect or damage: the node's log has it.
         WebSocketCloseStatus reason = WebSocketCloseStatus.InternalServerError;
-        string? code = ProblemCode.InternalError;
+        string? code = WiberErrorCodes.InternalError;
         try
         {
             (reason, code) = await SendAllAsync(ended.Token, sending.Token, stopping, stalled);

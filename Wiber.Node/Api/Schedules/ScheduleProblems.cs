@@ -14,11 +14,11 @@ internal static class ScheduleProblems
         $"\"{name}\" is not a valid schedule name; use 1 to {ScheduleCommand.NameCharsMax} ASCII letters, digits, '.', '_', ':' or '-'"));
 
     public static ProblemException Unknown(string name) =>
-        new(new Problem(StatusCodes.Status404NotFound, ProblemCode.UnknownSchedule, $"schedule \"{name}\" does not exist"));
+        new(new Problem(StatusCodes.Status404NotFound, WiberErrorCodes.UnknownSchedule, $"schedule \"{name}\" does not exist"));
 
     public static ProblemException Exists(string name, bool isVisible) => new(new Problem(
         StatusCodes.Status409Conflict,
-        ProblemCode.ScheduleExists,
+        WiberErrorCodes.ScheduleExists,
         isVisible
             ? $"schedule \"{name}\" exists with other settings; {Client.Api.Remedies.ReplaceSchedule}, or choose another name"
             : $"the schedule name \"{name}\" is taken; choose another name"));
@@ -37,7 +37,7 @@ internal static class ScheduleProblems
             ApplyStatus.ScheduleConflict => Problem.NotReady($"schedule \"{name}\" was changed by another request; retry this one"),
             ApplyStatus.TooManySchedules => new Problem(
                 StatusCodes.Status409Conflict,
-                ProblemCode.TooManySchedules,
+                WiberErrorCodes.TooManySchedules,
                 $"the cluster has reached its limit of {ScheduleTable.SchedulesMax} schedules; remove unused ones"),
             _ => PublishProblems.Of(outcome),
         };

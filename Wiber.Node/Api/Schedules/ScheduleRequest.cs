@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
@@ -39,7 +38,7 @@ internal sealed class ScheduleRequest
     /// <exception cref="ProblemException">The body is malformed.</exception>
     public static Task<ScheduleRequest> ReadAsync(HttpRequest request) => SmallBody.ReadAsync(
         request,
-        SchedulesJsonContext.Default.ScheduleRequest,
+        RequestJsonContext.Default.ScheduleRequest,
         detail => Problem.InvalidArgument(
             $"{detail}; expected {{\"cron\", \"topic\", \"message\", \"timeZone\"?, \"missed\"?, \"paused\"?, \"replace\"?, "
             + "\"skipIfUnfinished\"?}, where ? marks an optional field"),
@@ -108,11 +107,3 @@ internal sealed class ScheduleRequest
 
     private bool IsSet(string name) => Message.TryGetProperty(name, out JsonElement value) && value.ValueKind != JsonValueKind.Null;
 }
-
-/// <summary>Rejects unknown fields, so that a misspelled one is not ignored.</summary>
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
-    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    RespectNullableAnnotations = true)]
-[JsonSerializable(typeof(ScheduleRequest))]
-internal sealed partial class SchedulesJsonContext : JsonSerializerContext;

@@ -125,12 +125,12 @@ internal static class AccessProblems
         Enum.GetValues<ApiRole>().ToDictionary(role => role, role => TokenRights.Of(role));
 
     public static Problem NoToken(string? howTo) => new(
-        StatusCodes.Status401Unauthorized, ProblemCode.Unauthorized,
+        StatusCodes.Status401Unauthorized, WiberErrorCodes.Unauthorized,
         $"this cluster requires an API token, but the request has none; {howTo ?? HowToOfHttp}");
 
     public static Problem UnknownToken() => new(
         StatusCodes.Status401Unauthorized,
-        ProblemCode.Unauthorized,
+        WiberErrorCodes.Unauthorized,
         "unknown API token: it was revoked or belongs to another cluster; create one with `wiber token create`");
 
     /// <summary>Names the role that the request needs if the token has just a role, and otherwise the missing right.</summary>
@@ -173,7 +173,7 @@ internal static class AccessProblems
 
     public static Problem NoRule() => Forbidden("this request is denied because the node has no access rule for it");
 
-    public static Problem Forbidden(string detail) => new(StatusCodes.Status403Forbidden, ProblemCode.Forbidden, detail);
+    public static Problem Forbidden(string detail) => new(StatusCodes.Status403Forbidden, WiberErrorCodes.Forbidden, detail);
 
     private static string DescribeTarget(ClientAction action, string? resource) => ActionRules.KindOf(action) switch
     {

@@ -25,5 +25,5 @@ internal sealed class AccountGate(RequestDelegate next, AdmissionControl admissi
     }
 
     public static Problem ProblemOf(AccountRejection rejection) =>
-        new(StatusCodes.Status401Unauthorized, ProblemCode.Unauthorized, rejection.Reason);
+        new(StatusCodes.Status401Unauthorized, WiberErrorCodes.Unauthorized, rejection.Reason);
 }

@@ -85,7 +85,7 @@ internal static class LoopbackOrigin
         {
             throw new ProblemException(new Problem(
                 StatusCodes.Status403Forbidden,
-                ProblemCode.ForbiddenOrigin,
+                WiberErrorCodes.ForbiddenOrigin,
                 $"cross-origin requests from \"{origin}\" are not allowed; "
                 + "this node accepts requests only from web pages served from localhost"));
         }
@@ -118,6 +118,6 @@ internal sealed class HostGate(RequestDelegate next, LiveSettings settings)
         return isAllowed
             ? next(context)
             : throw new ProblemException(new Problem(
-                StatusCodes.Status421MisdirectedRequest, ProblemCode.ForbiddenHost, RequestHost.Refusal(host)));
+                StatusCodes.Status421MisdirectedRequest, WiberErrorCodes.ForbiddenHost, RequestHost.Refusal(host)));
     }
 }

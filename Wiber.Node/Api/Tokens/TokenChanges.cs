@@ -251,7 +251,7 @@ internal sealed class TokenChanges(
         {
             await gate.ConfirmAsync(aborted);
         }
-        catch (ProblemException error) when (error.Problem.Code == ProblemCode.NoLeader)
+        catch (ProblemException error) when (error.Problem.Code == WiberErrorCodes.NoLeader)
         {
             throw new ProblemException(Problem.NoLeader());
         }
@@ -288,7 +288,7 @@ internal sealed class TokenChanges(
                 _ => throw new ProblemException(TokenProblems.TooMany()),
             };
         }
-        catch (ProblemException error) when (error.Problem.Code == ProblemCode.NotLeader)
+        catch (ProblemException error) when (error.Problem.Code == WiberErrorCodes.NotLeader)
         {
             // The client can retry at this node; a redirect would lose its token.
             throw new ProblemException(Problem.NoLeader());

@@ -8,7 +8,7 @@ internal static class TokenProblems
 {
     public static Problem Ended(string reason, bool hasSuccessor) => new(
         StatusCodes.Status401Unauthorized,
-        ProblemCode.Unauthorized,
+        WiberErrorCodes.Unauthorized,
         $"API {reason}; {(hasSuccessor ? "use the current secret of this name" : "create a new one with `wiber token create`")}");
 
     public static Problem NotLoaded() => Problem.NotReady(
@@ -17,7 +17,7 @@ internal static class TokenProblems
 
     public static Problem Disabled() => new(
         StatusCodes.Status409Conflict,
-        ProblemCode.TokensDisabled,
+        WiberErrorCodes.TokensDisabled,
         "this node does not require tokens; set [security] tokens = \"api-tokens\" in cluster.toml and restart it");
 
     public static Problem Reused() => Problem.InvalidArgument("this token has been used before; generate a new one");
@@ -26,22 +26,22 @@ internal static class TokenProblems
 
     public static Problem Exists(string name) => new(
         StatusCodes.Status409Conflict,
-        ProblemCode.TokenExists,
+        WiberErrorCodes.TokenExists,
         $"a token named \"{name}\" already exists; rotate or revoke it, or choose another name");
 
     public static Problem Unknown(string name) => new(
         StatusCodes.Status404NotFound,
-        ProblemCode.UnknownToken,
+        WiberErrorCodes.UnknownToken,
         $"there is no token named \"{name}\"; run `wiber token list` to see the names");
 
     public static Problem TooMany() => new(
         StatusCodes.Status409Conflict,
-        ProblemCode.TooManyTokens,
+        WiberErrorCodes.TooManyTokens,
         $"the cluster has reached its limit of {TokenState.TokensMax} tokens, {TokenState.TokenBytesMax >> 20} MiB of rules or "
         + $"{TokenState.RevokedOfFilesMax} revoked tokens of files; revoke unused and expired tokens");
 
     public static Problem LeaderSilent() => new(
         StatusCodes.Status504GatewayTimeout,
-        ProblemCode.OutcomeUnknown,
+        WiberErrorCodes.OutcomeUnknown,
         "the leader did not respond, so the change may or may not be stored; repeat the request");
 }

@@ -1,4 +1,3 @@
-using System.Text.Json.Serialization;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
@@ -36,7 +35,7 @@ internal sealed class TokensEndpoint(TokenChanges tokenChanges, Authenticator? a
     public async Task HandleCreateAsync(HttpContext context)
     {
         NewToken wanted = await SmallBody.ReadAsync(
-            context.Request, TokensJsonContext.Default.NewToken, Invalid, SmallBody.LargeBytesMax);
+            context.Request, RequestJsonContext.Default.NewToken, Invalid, SmallBody.LargeBytesMax);
         wanted = wanted with { Token = wanted.Token ?? ApiToken.Create() };
         UnconfirmedNode[] unconfirmed =
             await tokenChanges.CreateAsync(Caller.Of(context.Request), ToEntry(wanted), context.RequestAborted);
@@ -50,7 +49,7 @@ internal sealed class TokensEndpoint(TokenChanges tokenChanges, Authenticator? a
     {
         TokenRotation wanted = await SmallBody.ReadAsync(
             context.Request,
-            TokensJsonContext.Default.TokenRotation,
+            RequestJsonContext.Default.TokenRotation,
             detail => Problem.InvalidArgument($"{detail}; expected an object with the optional fields graceMs, expiresAt and token"));
         RotatedToken rotated = await tokenChanges.RotateAsync(
             Caller.Of(context.Request), ReadName(context), wanted with { Token = wanted.Token ?? ApiToken.Create() }, context.RequestAborted);
@@ -94,13 +93,3 @@ internal sealed class TokensEndpoint(TokenChanges tokenChanges, Authenticator? a
         $"{detail}; expected {{\"name\", \"role\", \"topics\"?, \"groups\"?, \"transactionalIds\"?, \"expiresAt\"?, "
         + "\"token\"?}, where ? marks an optional field");
 }
-
-/// <summary>Rejects unknown fields: a misspelled restriction must not yield an unrestricted token.</summary>
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
-    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    RespectNullableAnnotations = true,
-    Converters = [typeof(TimestampConverter)])]
-[JsonSerializable(typeof(NewToken))]
-[JsonSerializable(typeof(TokenRotation))]
-internal sealed partial class TokensJsonContext : JsonSerializerContext;

@@ -216,24 +216,24 @@ internal static class TopicProblems
 {
     public static Problem Exists(string topic) => new(
         StatusCodes.Status409Conflict,
-        ProblemCode.TopicExists,
+        WiberErrorCodes.TopicExists,
         $"topic \"{topic}\" already exists with different settings; alter the topic to change them");
 
     public static Problem InvalidSettings(string detail) => new(
-        StatusCodes.Status400BadRequest, ProblemCode.InvalidTopic, detail);
+        StatusCodes.Status400BadRequest, WiberErrorCodes.InvalidTopic, detail);
 
     public static Problem TooManyTopics(int max) => new(
-        StatusCodes.Status409Conflict, ProblemCode.TooManyTopics,
+        StatusCodes.Status409Conflict, WiberErrorCodes.TooManyTopics,
         $"the cluster has reached its limit of {max} topics; delete unused topics");
 
     public static Problem TooManyPartitions(int max) => new(
         StatusCodes.Status409Conflict,
-        ProblemCode.TooManyPartitions,
+        WiberErrorCodes.TooManyPartitions,
         $"the cluster would exceed its limit of {max} partitions in all topics; use fewer partitions, or delete unused topics");
 
     public static Problem UnknownMessage(string topic, int partition, long offset) => new(
         StatusCodes.Status404NotFound,
-        ProblemCode.UnknownMessage,
+        WiberErrorCodes.UnknownMessage,
         $"there is no message at offset {offset} of partition {partition} of topic \"{topic}\"");
 
     /// <summary>Why a command came to nothing.</summary>
@@ -246,7 +246,7 @@ internal static class TopicProblems
         ApplyStatus.TooManyPartitions => TooManyPartitions(BrokerLimits.PartitionsMax),
         ApplyStatus.TooManyDeleted => new Problem(
             StatusCodes.Status409Conflict,
-            ProblemCode.TooManyDeleted,
+            WiberErrorCodes.TooManyDeleted,
             "the cluster has reached its limit of individually deleted messages; retry after retention has removed some of them"),
         ApplyStatus.FewerPartitions => InvalidSettings("the partition count of a topic can only be increased"),
         _ => throw new InvariantException($"internal error: unexpected result of a topic change: {outcome.Status}"),

@@ -1,4 +1,3 @@
-using System.Text.Json.Serialization;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
@@ -61,7 +60,7 @@ internal sealed class TopicsEndpoint(
 
     public async Task HandleCreateAsync(HttpContext context)
     {
-        NewTopic wanted = await SmallBody.ReadAsync(context.Request, TopicsJsonContext.Default.NewTopic, Invalid);
+        NewTopic wanted = await SmallBody.ReadAsync(context.Request, RequestJsonContext.Default.NewTopic, Invalid);
         var caller = Caller.Of(context.Request);
         bool hasSettings = wanted != new NewTopic { Topic = wanted.Topic };
         admission.Require(new Operation(caller, hasSettings ? ClientAction.CreateTopic : ClientAction.AutoCreateTopic, wanted.Topic));
@@ -74,7 +73,7 @@ internal sealed class TopicsEndpoint(
     public async Task HandleAlterAsync(HttpContext context)
     {
         string name = Query.Topic(context);
-        TopicSettings wanted = await SmallBody.ReadAsync(context.Request, TopicsJsonContext.Default.TopicSettings, Invalid);
+        TopicSettings wanted = await SmallBody.ReadAsync(context.Request, RequestJsonContext.Default.TopicSettings, Invalid);
         if (broker.FindTopic(name) is { } known)
         {
             CompactionSettings.RequireEffective(known.Config, wanted);
@@ -158,18 +157,6 @@ internal sealed class TopicsEndpoint(
         MessageCount = partition.MessageCount,
     };
 }
-
-/// <summary>
-/// Reads the bodies of <c>POST /v1/topics</c> and <c>PATCH /v1/topics/{topic}</c>. Unknown fields are refused: a misspelt one must
-/// not be ignored.
-/// </summary>
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
-    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    RespectNullableAnnotations = true)]
-[JsonSerializable(typeof(NewTopic))]
-[JsonSerializable(typeof(TopicSettings))]
-internal sealed partial class TopicsJsonContext : JsonSerializerContext;
 
 /// <summary>Puts the settings that a client gives over those that there are.</summary>
 internal static class TopicConfigReader

@@ -84,7 +84,7 @@ internal sealed class TransactionalPublishEndpoint(
 
     private static Problem Aborted() => new(
         StatusCodes.Status409Conflict,
-        ProblemCode.TransactionAborted,
+        WiberErrorCodes.TransactionAborted,
         "the transaction was aborted, so nothing was stored; call init with this producerId and epoch, then resend the batches");
 
     private bool IsCurrent(string id, ProducerEpoch producer) => broker.Transactions.Describe(id)?.Producer == producer;
@@ -145,7 +145,7 @@ internal sealed class TransactionalPublishEndpoint(
                     $"the cluster has reached its limit of {TransactionLimits.IdsMax} transactional ids; reuse an existing id"),
                 _ => new Problem(
                     StatusCodes.Status409Conflict,
-                    ProblemCode.ProducerFenced,
+                    WiberErrorCodes.ProducerFenced,
                     $"another producer has taken over the transactional id \"{command.Id}\", or the id has expired; nothing was stored"),
             });
         }

@@ -44,7 +44,7 @@ internal sealed class TransactionsEndpoint(MessageBroker broker, Leadership lead
         {
             throw new ProblemException(new Problem(
                 StatusCodes.Status404NotFound,
-                ProblemCode.UnknownTransaction,
+                WiberErrorCodes.UnknownTransaction,
                 $"transaction {number} is not open; it may have been committed or aborted"));
         }
 

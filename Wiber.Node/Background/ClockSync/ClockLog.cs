@@ -74,16 +74,16 @@ internal sealed class ClockLog(string self, ILogger logger)
 
     private void WriteOutside(ClockStatus status)
     {
-        foreach (PeerClockStatus peer in status.Peers)
+        foreach (Client.Api.PeerClock peer in status.Peers)
         {
-            if (peer.IsLiar && _outside.Add(peer.Node))
+            if (peer.Liar && _outside.Add(peer.Node))
             {
                 logger.LogWarning(
                     "[{Node}] CLOCK: {Peer}'s clock is {Outside} outside the range that the other clocks agree on; "
                     + "ignoring it as an outlier",
                     self, peer.Node, Ms(peer.OutsideUs));
             }
-            else if (!peer.IsLiar && peer.IsReached && _outside.Remove(peer.Node))
+            else if (!peer.Liar && peer.Reached && _outside.Remove(peer.Node))
             {
                 logger.LogInformation("[{Node}] CLOCK: {Peer}'s clock agrees with the other clocks again", self, peer.Node);
             }

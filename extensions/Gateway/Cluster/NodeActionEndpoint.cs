@@ -82,7 +82,7 @@ internal sealed class NodeActionEndpoint(GatewayContext gateway)
 
     private async Task<string> SlowAsync(NodeControl process, HttpContext context)
     {
-        NodeSlowdown slowdown = await JsonAnswer.ReadAsync(context, SlowdownJsonContext.Default.NodeSlowdown, IsolationBytesMax);
+        NodeSlowdown slowdown = await JsonAnswer.ReadAsync(context, FaultJsonContext.Default.NodeSlowdown, IsolationBytesMax);
         return $"slowed ({(await gateway.Client.SlowAsync(process.Node.ClientUri, slowdown, context.RequestAborted)).Slowdown})";
     }
 
@@ -148,9 +148,3 @@ internal sealed record StopAnswer(
     IReadOnlyList<string> Stopped,
     IReadOnlyList<string> Killed,
     [property: JsonPropertyName("already_down")] IReadOnlyList<string> AlreadyDown);
-
-/// <summary>Rejects unknown fields, which would otherwise be dropped before the node sees them.</summary>
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow)]
-[JsonSerializable(typeof(NodeSlowdown))]
-internal sealed partial class SlowdownJsonContext : JsonSerializerContext;

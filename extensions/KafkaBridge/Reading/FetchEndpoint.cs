@@ -41,19 +41,6 @@ internal sealed class FetchEndpoint : IDisposable
         return position.ToString();
     }
 
-    /// <exception cref="BridgeProblem">It is none.</exception>
-    public static TopicPosition ReadCursor(string text)
-    {
-        try
-        {
-            return TopicPosition.Parse(text);
-        }
-        catch (FormatException error)
-        {
-            throw BridgeProblem.Invalid(error.Message);
-        }
-    }
-
     public async Task HandleAsync(HttpContext context, string topic)
     {
         IQueryCollection query = context.Request.Query;
@@ -144,7 +131,7 @@ internal sealed class FetchEndpoint : IDisposable
 
         if (query.TryGetValue("cursor", out StringValues cursor))
         {
-            TopicPosition position = ReadCursor(cursor!);
+            TopicPosition position = TopicPosition.Parse(cursor!);
             return partitions.ToDictionary(each => each, each => position[each.Partition]);
         }
 

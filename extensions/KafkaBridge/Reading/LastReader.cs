@@ -30,7 +30,7 @@ internal sealed class LastReader(TopicOffsets offsets, PageReader pages)
         IReadOnlyDictionary<TopicPartition, long> firsts = await offsets.FindAsync(partitions, OffsetSpec.Earliest());
         IReadOnlyDictionary<TopicPartition, long> ends = await offsets.FindAsync(partitions, OffsetSpec.Latest());
         (string? cursor, SearchWindow? resumed) = before is null ? default : SearchWindow.Split(before);
-        TopicPosition? from = cursor is null ? null : FetchEndpoint.ReadCursor(cursor);
+        TopicPosition? from = cursor is null ? null : TopicPosition.Parse(cursor);
         Dictionary<TopicPartition, long> until = partitions.ToDictionary(each => each, each => from?[each.Partition] ?? ends[each]);
         var found = new List<StoredRecord>();
         long windowMin = Math.Max(wanted.CountMax, wanted.Filter is null ? 1 : FirstStepMin);

@@ -218,7 +218,7 @@ internal sealed record Page(IReadOnlyList<StoredRecord> Records, IReadOnlyList<T
             return this;
         }
 
-        TopicPosition before = Before is null ? new TopicPosition() : FetchEndpoint.ReadCursor(Before);
+        TopicPosition before = Before is null ? new TopicPosition() : TopicPosition.Parse(Before);
         foreach (StoredRecord left in Records.SkipLast(count))
         {
             before[left.Partition] = left.Offset + 1;

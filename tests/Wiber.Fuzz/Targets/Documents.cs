@@ -1,9 +1,7 @@
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
 using Wiber.Fuzz.Engine;
-using Wiber.Node.Api.Cluster;
-using Wiber.Node.Api.Groups;
-using Wiber.Node.Api.Topics;
+using Wiber.Node.Api.Json;
 using Wiber.Node.Peers;
 
 namespace Wiber.Fuzz.Targets;
@@ -15,33 +13,33 @@ internal static class Documents
     [
         Of(
             "new-topic",
-            TopicsJsonContext.Default.NewTopic,
+            RequestJsonContext.Default.NewTopic,
             "{'topic': 'orders', 'partitions': 4, 'retentionMs': 1000, 'retentionBytes': 0, 'messageBytesMax': 100, 'acks': 'quorum'}",
             "{'topic': 'orders'}"),
-        Of("topic-settings", TopicsJsonContext.Default.TopicSettings, "{'partitions': 4, 'retentionMessages': 10}", "{}"),
+        Of("topic-settings", RequestJsonContext.Default.TopicSettings, "{'partitions': 4, 'retentionMessages': 10}", "{}"),
         Of(
             "group-join",
-            GroupsJsonContext.Default.GroupJoin,
+            RequestJsonContext.Default.GroupJoin,
             "{'topics': ['orders', 'refunds'], 'sessionTimeoutMs': 10000, 'client': 'host 4711'}"),
         Of(
             "group-heartbeat",
-            GroupsJsonContext.Default.GroupHeartbeat,
+            RequestJsonContext.Default.GroupHeartbeat,
             "{'joinedAt': 12, 'generation': 3, 'released': [{'topic': 'orders', 'partition': 0}]}"),
         Of(
             "group-commit",
-            GroupsJsonContext.Default.GroupCommit,
+            RequestJsonContext.Default.GroupCommit,
             "{'member': 'm1', 'joinedAt': 12, 'offsets': [{'topic': 'a', 'topicNumber': 1, 'partition': 0, 'offset': 42, 'metadata': ''}]}"),
         Of(
             "group-reset",
-            GroupsJsonContext.Default.GroupReset,
+            RequestJsonContext.Default.GroupReset,
             "{'topic': 'orders', 'partition': 1, 'to': 'earliest'}",
             "{'topic': 'orders', 'time': '2026-01-31T12:00:00Z'}",
             "{'topic': 'orders', 'offset': 7}"),
         Of(
             "new-node",
-            NodesJsonContext.Default.NewNode,
+            RequestJsonContext.Default.NewNode,
             "{'id': 'n4', 'host': '127.0.0.1', 'port': 4004, 'peerPort': 5004, 'learner': true}"),
-        Of("leader-move", NodesJsonContext.Default.LeaderMove, "{'node': 'n2'}", "{}"),
+        Of("leader-move", RequestJsonContext.Default.LeaderMove, "{'node': 'n2'}", "{}"),
         Of("isolation", WiberJsonContext.Default.IsolationRequest, "{'peers': ['n2', 'n3']}", "{}"),
         Of("peer-join", PeerJsonContext.Default.JoinRequest, "{'cluster': 'demo', 'node': 'n1', 'disk': '90c1f2d83b5a6e47'}"),
     ];

@@ -8,6 +8,7 @@ using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Runs;
+using WiberErrorCodes = Wiber.Client.Api.WiberErrorCodes;
 
 namespace Wiber.Simulation.Quotas;
 
@@ -192,7 +193,7 @@ internal sealed class AdmissionDrill(QuotaDrill drill)
         }
         catch (ProblemException error)
         {
-            Check.That(!fits && error.Problem.Code == ProblemCode.QuotaExceeded, $"{request} of {team.Name} was rejected: {error.Message}");
+            Check.That(!fits && error.Problem.Code == WiberErrorCodes.QuotaExceeded, $"{request} of {team.Name} was rejected: {error.Message}");
         }
 
         return fits;

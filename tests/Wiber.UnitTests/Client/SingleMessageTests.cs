@@ -101,7 +101,7 @@ public sealed class SingleMessageTests
 
         batch.Begin("t", 0, new RecordNumbers(1, 0, 0));
         batch.TryAdd(new MessageContent { Payload = "x" }, out _);
-        Assert.Equal(ProblemCode.InvalidMessage, Refuse().Code);
+        Assert.Equal(WiberErrorCodes.InvalidMessage, Refuse().Code);
     }
 
     private static TopicDescription Topic(int partitions) => new(

@@ -138,7 +138,7 @@ public sealed class ClockDisciplineTests
 
         Follow();
 
-        PeerClockStatus liar = _discipline.Describe(_source.Now).Peers.Single(peer => peer.IsLiar);
+        Wiber.Client.Api.PeerClock liar = _discipline.Describe(_source.Now).Peers.Single(peer => peer.Liar);
         Assert.Equal("n3", liar.Node);
         Assert.InRange(liar.OutsideUs, 120_000, 120_400);
         Assert.InRange(ClusterOffsetUs - _source.Now.DifferenceUs, -10, 10);
@@ -155,7 +155,7 @@ public sealed class ClockDisciplineTests
         Hear("n3", clusterUs: 0, boundUs: 300, reign: 1);
 
         Assert.Equal(ClockState.Holdover, Follow().State);
-        Assert.Equal("n2", _discipline.Describe(_source.Now).Peers.Single(peer => peer.IsLiar).Node);
+        Assert.Equal("n2", _discipline.Describe(_source.Now).Peers.Single(peer => peer.Liar).Node);
         Assert.InRange(ClusterOffsetUs - _source.Now.DifferenceUs, -10, 10);
     }
 
@@ -171,7 +171,7 @@ public sealed class ClockDisciplineTests
         ClockStatus status = _discipline.Describe(_source.Now);
         Assert.False(status.IsInBound);
         Assert.InRange(status.OutsideUs, 9_999_000, 10_000_000);
-        Assert.DoesNotContain(status.Peers, peer => peer.IsLiar);
+        Assert.DoesNotContain(status.Peers, peer => peer.Liar);
     }
 
     [Fact]

@@ -182,9 +182,9 @@ internal static class LineError
 
     private static string Of(string code, string detail) => code switch
     {
-        ProblemCode.InvalidTopic => $"ERR {detail}",
-        ProblemCode.OutcomeUnknown => "ERR timeout_waiting_commit",
-        ProblemCode.NoLeader or ProblemCode.Overloaded or ProblemCode.NotReady or WiberErrorCodes.Unreachable =>
+        WiberErrorCodes.InvalidTopic => $"ERR {detail}",
+        WiberErrorCodes.OutcomeUnknown => "ERR timeout_waiting_commit",
+        WiberErrorCodes.NoLeader or WiberErrorCodes.Overloaded or WiberErrorCodes.NotReady or WiberErrorCodes.Unreachable =>
             "ERR unavailable",
         _ => $"ERR {code} {detail.ReplaceLineEndings(" ")}",
     };

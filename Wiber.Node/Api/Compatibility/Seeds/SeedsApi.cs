@@ -120,15 +120,15 @@ internal static class SeedsAnswer
     /// <summary>Tells in the seeds' words why a request came to nothing, or may have.</summary>
     public static Task WriteAsync(HttpContext context, Problem problem)
     {
-        if (problem is { Code: ProblemCode.NotLeader, LeaderUrl: { } leader })
+        if (problem is { Code: WiberErrorCodes.NotLeader, LeaderUrl: { } leader })
         {
             return RedirectAsync(context, leader, problem.Location);
         }
 
         return problem switch
         {
-            { Code: ProblemCode.OutcomeUnknown } => OutcomeUnknownAsync(context, messageId: null),
-            { Code: ProblemCode.NoLeader or ProblemCode.Overloaded } =>
+            { Code: WiberErrorCodes.OutcomeUnknown } => OutcomeUnknownAsync(context, messageId: null),
+            { Code: WiberErrorCodes.NoLeader or WiberErrorCodes.Overloaded } =>
                 WriteAsync(context, problem.Status, Error, "replication quorum not achieved"),
             { Status: StatusCodes.Status400BadRequest } => WriteAsync(context, problem.Status, BadRequest, problem.Detail),
             _ => WriteAsync(context, problem.Status, Error, problem.Detail),

@@ -45,7 +45,7 @@ internal sealed class SeedsReadEndpoint(MessageBroker broker, NodeLimits limits,
         {
             await gate.PassReadAsync(context, (SeedsTopic.Name, SeedsTopic.Partition));
         }
-        catch (ProblemException error) when (error.Problem.Code == ProblemCode.NoLeader)
+        catch (ProblemException error) when (error.Problem.Code == WiberErrorCodes.NoLeader)
         {
             // This API replaces the detail of no_leader with a fixed text about writes.
             throw new ProblemException(Problem.NotReady(error.Problem.Detail));

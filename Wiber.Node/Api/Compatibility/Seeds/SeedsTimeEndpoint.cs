@@ -66,7 +66,7 @@ internal sealed class SeedsTimeEndpoint(
     public async Task HandleSyncAsync(HttpContext context)
     {
         ClockStatus status = await clocks.SyncAsync(context.RequestAborted);
-        bool isPartial = status.Peers.Count > 0 && !status.Peers.Any(peer => peer.IsReached);
+        bool isPartial = status.Peers.Count > 0 && !status.Peers.Any(peer => peer.Reached);
         context.Response.StatusCode = isPartial ? StatusCodes.Status206PartialContent : StatusCodes.Status200OK;
         SeedsSync sync = SeedsTimeDocument.ToSync(status, loop.Status.Membership, addresses);
         SeedsSynced synced = isPartial

@@ -202,8 +202,8 @@ internal sealed class AclHandler(NodeSecurity security, TokenChanges tokenChange
 
                 // Admin clients retry this code, and both changes are idempotent.
                 ProblemException { Problem.Status: StatusCodes.Status503ServiceUnavailable }
-                    or ProblemException { Problem.Code: ProblemCode.OutcomeUnknown } => KafkaError.RequestTimedOut,
-                ProblemException { Problem.Code: ProblemCode.DiskFull } => KafkaError.KafkaStorageError,
+                    or ProblemException { Problem.Code: WiberErrorCodes.OutcomeUnknown } => KafkaError.RequestTimedOut,
+                ProblemException { Problem.Code: WiberErrorCodes.DiskFull } => KafkaError.KafkaStorageError,
                 _ => KafkaError.InvalidRequest,
             };
             return new Outcome((short)error, call.ErrorMessage(exception.Message));

@@ -60,7 +60,7 @@ internal sealed class ConsumerHeartbeatHandler(
         {
             // Java treats a timeout as fatal. After a coordinator error, clients send a full heartbeat, which is safe to repeat.
             // librdkafka would retry a policy violation silently.
-            KafkaError error = exception.Problem.Code == ProblemCode.QuotaExceeded
+            KafkaError error = exception.Problem.Code == WiberErrorCodes.QuotaExceeded
                 ? KafkaError.GroupMaxSizeReached
                 : GroupErrors.Of(exception.Problem);
             return Fail(

@@ -309,7 +309,7 @@ internal sealed class GroupCoordinator(
         }
         catch (ProblemException exception)
         {
-            return exception.Problem.Code == ProblemCode.TooManyInGroup ? GroupStatus.TooManyGroups : null;
+            return exception.Problem.Code == WiberErrorCodes.TooManyInGroup ? GroupStatus.TooManyGroups : null;
         }
     }
 }

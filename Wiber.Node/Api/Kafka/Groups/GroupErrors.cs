@@ -27,11 +27,11 @@ internal static class GroupErrors
     /// <summary>Why a command is not in the log, or may not be.</summary>
     public static KafkaError Of(Problem problem) => problem.Code switch
     {
-        ProblemCode.NotLeader => KafkaError.NotCoordinator,
-        ProblemCode.QuotaExceeded => KafkaError.PolicyViolation,
-        ProblemCode.OutcomeUnknown => KafkaError.RequestTimedOut,
-        ProblemCode.Forbidden => KafkaError.GroupAuthorizationFailed,
-        ProblemCode.TooManyInGroup => KafkaError.GroupMaxSizeReached,
+        WiberErrorCodes.NotLeader => KafkaError.NotCoordinator,
+        WiberErrorCodes.QuotaExceeded => KafkaError.PolicyViolation,
+        WiberErrorCodes.OutcomeUnknown => KafkaError.RequestTimedOut,
+        WiberErrorCodes.Forbidden => KafkaError.GroupAuthorizationFailed,
+        WiberErrorCodes.TooManyInGroup => KafkaError.GroupMaxSizeReached,
         _ => KafkaError.CoordinatorNotAvailable,
     };
 }

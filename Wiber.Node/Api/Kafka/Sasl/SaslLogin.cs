@@ -67,7 +67,7 @@ internal sealed class SaslLogin(Authenticator? tokens, SessionAccess access, Aud
             audit.RejectedLogin(access.Origin, error.Message);
             failure = error.Message;
         }
-        catch (ProblemException error) when (error.Problem.Code == ProblemCode.Unauthorized)
+        catch (ProblemException error) when (error.Problem.Code == WiberErrorCodes.Unauthorized)
         {
             failure = _scram is null
                 ? error.Problem.Detail

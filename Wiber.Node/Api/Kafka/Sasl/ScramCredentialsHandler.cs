@@ -65,8 +65,8 @@ internal sealed class ScramCredentialsHandler(TokenChanges tokens, bool hasToken
     private static KafkaException Translate(Problems.Problem problem) => new(
         problem.Code switch
         {
-            ProblemCode.TokensDisabled => KafkaError.SecurityDisabled,
-            ProblemCode.Unauthorized or ProblemCode.Forbidden => KafkaError.ClusterAuthorizationFailed,
+            WiberErrorCodes.TokensDisabled => KafkaError.SecurityDisabled,
+            WiberErrorCodes.Unauthorized or WiberErrorCodes.Forbidden => KafkaError.ClusterAuthorizationFailed,
             _ when problem.Status >= StatusCodes.Status500InternalServerError => KafkaError.RequestTimedOut,
             _ => KafkaError.PolicyViolation,
         },

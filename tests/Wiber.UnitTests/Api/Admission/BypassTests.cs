@@ -11,6 +11,7 @@ using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.UnitTests.Api.Security;
+using WiberErrorCodes = Wiber.Client.Api.WiberErrorCodes;
 
 namespace Wiber.UnitTests.Api.Admission;
 
@@ -52,8 +53,8 @@ public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
         ];
         foreach ((BrokerCommand command, ApiRole role) in commands)
         {
-            Assert.Equal(ProblemCode.Unauthorized, await ProposeAsync(command, default));
-            Assert.Equal(ProblemCode.Forbidden, await ProposeAsync(command, CallerOf(role - 1)));
+            Assert.Equal(WiberErrorCodes.Unauthorized, await ProposeAsync(command, default));
+            Assert.Equal(WiberErrorCodes.Forbidden, await ProposeAsync(command, CallerOf(role - 1)));
             Assert.Null(await ProposeAsync(command, CallerOf(role)));
         }
     }
@@ -63,16 +64,16 @@ public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
     {
         foreach (Caller caller in (Caller[])[CallerOf(ApiRole.Admin), Caller.Cluster])
         {
-            Assert.Equal(ProblemCode.Forbidden, node.Get<AdmissionControl>().Admit(new Operation(caller, ClientAction.None))?.Code);
-            Assert.Equal(ProblemCode.Forbidden, await ProposeAsync(new RaiseVersion(ClusterVersion.First, LogIndex.Zero), caller));
+            Assert.Equal(WiberErrorCodes.Forbidden, node.Get<AdmissionControl>().Admit(new Operation(caller, ClientAction.None))?.Code);
+            Assert.Equal(WiberErrorCodes.Forbidden, await ProposeAsync(new RaiseVersion(ClusterVersion.First, LogIndex.Zero), caller));
         }
     }
 
     [Theory]
     [InlineData(ApiRole.Write, 1, 10, null)]
-    [InlineData(ApiRole.Read, 1, 10, ProblemCode.Forbidden)]
-    [InlineData(ApiRole.Write, 2, 10, ProblemCode.UnknownPartition)]
-    [InlineData(ApiRole.Write, 1, 11, ProblemCode.TooLarge)]
+    [InlineData(ApiRole.Read, 1, 10, WiberErrorCodes.Forbidden)]
+    [InlineData(ApiRole.Write, 2, 10, WiberErrorCodes.UnknownPartition)]
+    [InlineData(ApiRole.Write, 1, 11, WiberErrorCodes.TooLarge)]
     public void A_batch_needs_a_writer_and_must_fit_its_topic(ApiRole role, int partition, int payloadBytes, string? code)
     {
         var writer = new MessageBatchWriter(LogRecordHeader.Bytes);

@@ -16,6 +16,7 @@ using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker;
+using WiberErrorCodes = Wiber.Client.Api.WiberErrorCodes;
 
 namespace Wiber.UnitTests.Api.Admission;
 
@@ -42,12 +43,12 @@ public sealed class CommandAdmissionTests
     {
         // The state has no queue, and that is checked after the rights.
         string? admitted = command is JoinGroup { IsQueue: true } or LimitQueue ? "unknown_group" : null;
-        Assert.Equal(command.Info.Right == ClientAction.None ? ProblemCode.Forbidden : admitted, FindError("root", ApiRole.Admin, command));
+        Assert.Equal(command.Info.Right == ClientAction.None ? WiberErrorCodes.Forbidden : admitted, FindError("root", ApiRole.Admin, command));
     });
 
     [Fact]
     public void A_reader_cannot_propose_any_command() =>
-        Assert.All(SampleCommands.All, command => Assert.Equal(ProblemCode.Forbidden, FindError("ana", ApiRole.Read, command)));
+        Assert.All(SampleCommands.All, command => Assert.Equal(WiberErrorCodes.Forbidden, FindError("ana", ApiRole.Read, command)));
 
     [Theory]
     [InlineData("shop", ApiRole.Write)]
@@ -62,7 +63,7 @@ public sealed class CommandAdmissionTests
         var full = new VoterDisk(new NodeId("n1"), new PeerDisk { Node = "n1", IsExhausted = true });
         _disk.Update([full], majority: 1, logBytes: 0, isBallastLow: true, isLeader: true);
 
-        Assert.Equal(ProblemCode.DiskFull, FindError(token, role, put with { Name = "another" }));
+        Assert.Equal(WiberErrorCodes.DiskFull, FindError(token, role, put with { Name = "another" }));
         Assert.Null(FindError(token, role, new PlanSchedule(put.Name, version, ScheduleState.Paused, 0)));
         Assert.Null(FindError(token, role, new RemoveSchedule(put.Name, version)));
     }

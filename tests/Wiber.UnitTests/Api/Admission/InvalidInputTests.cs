@@ -89,6 +89,6 @@ public sealed class InvalidInputTests : IAsyncLifetime
         ProblemException rejected = await Assert.ThrowsAsync<ProblemException>(
             () => _node.Get<LogProposer>().ChangeMembershipAsync(new MembershipChange.Add(member), default, CancellationToken.None));
 
-        Assert.Equal(ProblemCode.InvalidNode, rejected.Problem.Code);
+        Assert.Equal(WiberErrorCodes.InvalidNode, rejected.Problem.Code);
     }
 }

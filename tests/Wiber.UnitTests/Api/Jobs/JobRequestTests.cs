@@ -5,6 +5,7 @@ using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker;
+using WiberErrorCodes = Wiber.Client.Api.WiberErrorCodes;
 
 namespace Wiber.UnitTests.Api.Jobs;
 
@@ -12,8 +13,8 @@ namespace Wiber.UnitTests.Api.Jobs;
 public sealed class JobRequestTests
 {
     [Theory]
-    [InlineData(10, ProblemCode.UnknownMember)]
-    [InlineData(11, ProblemCode.InvalidArgument)]
+    [InlineData(10, WiberErrorCodes.UnknownMember)]
+    [InlineData(11, WiberErrorCodes.InvalidArgument)]
     public void An_unknown_lease_makes_only_a_restored_member_rejoin(long joinedAt, string code)
     {
         var broker = new MessageBroker(new MemoryBrokerStore(), new TestLog()) { RestoredTo = new LogIndex(10) };

@@ -5,7 +5,6 @@ using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 
 namespace Wiber.UnitTests.Api.OpenApi;
@@ -35,9 +34,16 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
         [nameof(Wiber.Client.Api.Problem)] = ["results"],
     };
 
-    private static IEnumerable<string> Codes => typeof(ProblemCode)
-        .GetFields(BindingFlags.Public | BindingFlags.Static)
-        .Select(each => (string)each.GetRawConstantValue()!);
+    private static readonly string[] CodesOfClientAndBridge =
+    [
+        WiberErrorCodes.Untrusted, WiberErrorCodes.NoAnswer, WiberErrorCodes.Unreachable, WiberErrorCodes.InvalidAnswer,
+        WiberErrorCodes.NeedsWiber, WiberErrorCodes.KafkaUnreachable, WiberErrorCodes.KafkaLogin, WiberErrorCodes.KafkaTls,
+    ];
+
+    private static IEnumerable<string> Codes => typeof(WiberErrorCodes)
+        .GetFields(BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Static)
+        .Select(each => (string)each.GetRawConstantValue()!)
+        .Except(CodesOfClientAndBridge);
 
     [Fact]
     public void Every_document_of_the_client_library_has_a_schema_and_no_other_is_there() => Assert.Equal(

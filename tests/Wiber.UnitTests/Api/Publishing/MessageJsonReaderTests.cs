@@ -2,6 +2,7 @@ using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
+using WiberErrorCodes = Wiber.Client.Api.WiberErrorCodes;
 
 namespace Wiber.UnitTests.Api.Publishing;
 
@@ -116,7 +117,7 @@ public sealed class MessageJsonReaderTests
     {
         ProblemException exception = Assert.Throws<ProblemException>(() => Read(NewBatch(), body));
         Assert.Equal(400, exception.Problem.Status);
-        Assert.Equal(ProblemCode.InvalidMessage, exception.Problem.Code);
+        Assert.Equal(WiberErrorCodes.InvalidMessage, exception.Problem.Code);
         Assert.Contains(expected, exception.Problem.Detail, StringComparison.Ordinal);
     }
 

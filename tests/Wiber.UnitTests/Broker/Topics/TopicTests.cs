@@ -7,6 +7,7 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;
+using WiberErrorCodes = Wiber.Client.Api.WiberErrorCodes;
 
 namespace Wiber.UnitTests.Broker.Topics;
 
@@ -36,8 +37,8 @@ public sealed class TopicTests
         ApplyOutcome duplicate = Send(0, "1234");
 
         Assert.Equal(ApplyStatus.DuplicateBatch, duplicate.Status);
-        Assert.Equal(ProblemCode.OutcomeUnknown, CodeOf(duplicate, Send(1, "12345")));
-        Assert.Equal(ProblemCode.SequenceReused, CodeOf(duplicate, Send(2, "b")));
+        Assert.Equal(WiberErrorCodes.OutcomeUnknown, CodeOf(duplicate, Send(1, "12345")));
+        Assert.Equal(WiberErrorCodes.SequenceReused, CodeOf(duplicate, Send(2, "b")));
 
         ApplyOutcome Send(int partition, string text) =>
             Apply(_log.AppendBatch("t", partition, producerId: 7, sequence: 1, new TestMessage(text)));
@@ -116,8 +117,8 @@ public sealed class TopicTests
         ApplyOutcome stored = Publish("t", 0, new TestMessage("1234"));
         ApplyOutcome rejected = Publish("t", 1, new TestMessage("12345"));
 
-        Assert.Equal(ProblemCode.OutcomeUnknown, CodeOf(stored, rejected));
-        Assert.Equal(ProblemCode.TooLarge, CodeOf(rejected, rejected));
+        Assert.Equal(WiberErrorCodes.OutcomeUnknown, CodeOf(stored, rejected));
+        Assert.Equal(WiberErrorCodes.TooLarge, CodeOf(rejected, rejected));
 
         static string CodeOf(params ApplyOutcome[] outcomes) =>
             Assert.Throws<ProblemException>(() => PublishProblems.RequireStored(outcomes)).Problem.Code;
