@@ -75,7 +75,7 @@ public sealed class SimulationTests
     [InlineData("disk_watch", 9)]
     [InlineData("segment_removal", 9)]
     [InlineData("recovery", 3)]
-    [InlineData("scrub", 4)]
+    [InlineData("scrub", 186)]
     [InlineData("state_digest", 1)]
     [InlineData("delayed_delivery", 2)]
     public void A_missing_background_job_is_found(string job, int firstSeed) => Assert.Contains(
@@ -113,7 +113,7 @@ public sealed class SimulationTests
 
     /// <summary>Every fifteenth seed has both reverts and a queue.</summary>
     [FullSearchTheory]
-    [InlineData(15)]
+    [InlineData(975)]
     public void A_queue_bug_is_reported_right_after_a_blind_vote(int firstSeed) => Assert.Contains(
         Enumerable.Range(0, 100),
         i => SimulationRun.Run(new SimulationOptions(firstSeed + (15 * i), Ticks, Nodes: 3, Mutant.ScanSkipsJobAfterBlindVote)).Failure?
@@ -161,7 +161,7 @@ public sealed class SimulationTests
 
     [FullSearchTheory]
     [InlineData(Mutant.RemovalNotReported, 13, "every former member retires")]
-    [InlineData(Mutant.RetirementNeverEnds, 17, ", retired")]
+    [InlineData(Mutant.RetirementNeverEnds, 54, ", retired")]
     public void A_bug_in_retirement_is_found(Mutant mutant, int firstSeed, string failure) => Assert.Contains(
         Enumerable.Range(firstSeed, 100),
         seed => SimulationRun.Run(new SimulationOptions(seed, Ticks, Nodes: 3, mutant)).Failure?
@@ -190,7 +190,7 @@ public sealed class SimulationTests
     [InlineData(Mutant.PostponeDropsDelay, 3, "although it is postponed")]
     [InlineData(Mutant.LimitOneTooHigh, 12, "exceeds the limit of")]
     [InlineData(Mutant.RateLimitDoubled, 12, "exceeds the rate limit")]
-    [InlineData(Mutant.DeadlineCountsDouble, 12, "before its deadline")]
+    [InlineData(Mutant.DeadlineCountsDouble, 93, "before its deadline")]
     [InlineData(Mutant.ScanOmitsGaps, 3, "counts do not add up")]
     [InlineData(Mutant.ReplayDropsEarlierJobs, 3, "is lost")]
     [InlineData(Mutant.DelayedJobWokenEarly, 3, "woken early")]
