@@ -10,7 +10,6 @@ namespace Wiber.Client.Text;
 /// </summary>
 /// <param name="line">The one-based line number.</param>
 /// <param name="detail">The description of the problem, without the line.</param>
-/// <param name="innerException">The exception that caused this one, or null.</param>
 internal sealed class TextEncodingException(int line, string detail) : IOException($"line {line}: {detail}")
 {
     /// <summary>Gets the one-based line number.</summary>
