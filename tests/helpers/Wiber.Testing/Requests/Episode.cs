@@ -14,11 +14,11 @@ internal sealed class Episode(int number)
 
     private readonly Dictionary<string, object> _returned = [];
 
-    public string Topic { get; } = $"t{number % Topics}";
+    public string Topic => IsQueue ? Group : $"t{number % Topics}";
 
     public string Group { get; } = $"g{number % Groups}";
 
-    /// <summary>Whether the group is a work queue, if an HTTP request creates it.</summary>
+    /// <summary>Whether the group is a queue, which reads the topic of its own name.</summary>
     public bool IsQueue { get; } = number % 8 == 4;
 
     public string TransactionalId { get; } = $"x{number % Groups}";

@@ -47,7 +47,8 @@ internal sealed class OperationMix
             1 => ["initTransactions", "createSchedule"],
             _ => ["createToken", "getCertificate", "createQueue", "startJobs"],
         };
-        string[] names = ["createTopic", "publish", "fetch", "Metadata v12", "InitProducerId v1", .. group, .. other];
+        string[] queue = new Episode(episode).IsQueue ? ["createQueue"] : [];
+        string[] names = ["createTopic", .. queue, "publish", "fetch", "Metadata v12", "InitProducerId v1", .. group, .. other];
         return names.Select(name => _all.Single(operation => operation.Name == name));
     }
 
