@@ -9,7 +9,7 @@ internal static class ConfigSyntax
 {
     public const int FileBytesMax = 1 << 20;
 
-    private const string QuotesHint = """; a string needs quotes, as in "text" or 'C:\data'""";
+    private const string QuotesHint = """; a string needs quotes, as in "text" or 'C:\data', and true and false are lowercase""";
 
     /// <summary>Returns the top-level keys and tables of a document. <see cref="ConfigSection"/> rejects duplicates.</summary>
     /// <exception cref="ClusterConfigException">The document has a syntax error.</exception>

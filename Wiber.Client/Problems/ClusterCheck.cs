@@ -120,7 +120,7 @@ internal sealed class ClusterCheck(ClusterStatus status, IReadOnlyList<NodeStatu
                 "Version",
                 _survey.Name,
                 string.Join("; ", versions.Select(each => $"{string.Join(", ", each.Select(node => node.Node))}: {each.Key}")),
-                "Restart the older nodes with the new version, one at a time.");
+                "Restart the older nodes with the new version, one at a time. If they run a release before 0.8.0, stop all nodes first.");
         }
         else if (versions.Length == 1)
         {

@@ -143,7 +143,7 @@ internal static class FailureCatalog
         [WiberErrorCodes.UnknownGroup] = new(
             "UnknownGroup",
             ErrorCategory.ObjectNotFound,
-            "Run Get-WiberConsumerGroup to list the groups. A group is created when its first member joins."),
+            "Run Get-WiberConsumerGroup to list the groups, or Get-WiberQueue to list the queues."),
         [WiberErrorCodes.UnknownMember] = new(
             "UnknownMember",
             ErrorCategory.ObjectNotFound,

@@ -70,6 +70,11 @@ internal sealed class ProgramArguments
     {
         ParseResult arguments = context.Arguments;
         string[] command = arguments.GetRequiredValue(_program);
+        if (command[0].StartsWith('-'))
+        {
+            throw new CommandException(ExitCode.Usage, $"unknown option {command[0]}; the program and its arguments follow --");
+        }
+
         if (ServiceLink.IsOpen)
         {
             ProgramCheck.Require(command);

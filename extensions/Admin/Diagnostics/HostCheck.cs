@@ -84,7 +84,8 @@ internal sealed class HostCheck(ClusterConfig config, WiberClient client, IClust
         {
             { IsFailure: true } failure => ClusterFinding.Error(Check, node.Id, $"the node has failed: {failure.Message}", remedy),
             { } stop => ClusterFinding.Ok(Check, node.Id, $"the node was stopped ({stop.Message})"),
-            null when ExitReason.WasKilled(node.DataDirectory) => ClusterFinding.Ok(Check, node.Id, $"the node is down; {ExitReason.Killed}"),
+            null when ExitReason.WasKilled(node.DataDirectory) =>
+                ClusterFinding.Warning(Check, node.Id, $"the node is down; {ExitReason.Killed}", remedy),
             null => ClusterFinding.Ok(Check, node.Id, "the node has never been started, or has recorded no exit reason"),
         };
     }

@@ -143,6 +143,15 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     }
 
     [Fact]
+    public async Task A_mistyped_option_is_not_started_as_the_program()
+    {
+        ConsoleRun run = await RunAsync("mistyped", "--paralel", "2", "--", "program");
+
+        Assert.Equal(ExitCode.Usage, run.ExitCode);
+        Assert.Contains("unknown option --paralel", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_program_ends_its_message_before_the_run_ends()
     {
         await _client.PublishAsync("ended", OutgoingMessage.Text("x"));
