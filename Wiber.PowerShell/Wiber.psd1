@@ -8,7 +8,7 @@
     Copyright            = '(c) Wiber contributors. MIT licence.'
     Description          = 'Run, manage and monitor a replicated Wiber message cluster from PowerShell. Publish and consume messages, manage topics and consumer groups, and inject faults.'
     CompatiblePSEditions = @('Core')
-    PowerShellVersion    = '7.4'
+    PowerShellVersion    = '7.6'
     FormatsToProcess     = @('Wiber.Format.ps1xml')
     TypesToProcess       = @('Wiber.Types.ps1xml')
     CmdletsToExport      = @(

@@ -8,7 +8,7 @@
     ./deploy/Publish-Release.ps1 -WhatIf
     Lists the steps, and publishes nothing.
 #>
-#Requires -Version 7.4
+#Requires -Version 7.6
 [CmdletBinding(SupportsShouldProcess)]
 param(
     # The folder of the release.

@@ -5,7 +5,7 @@
 .DESCRIPTION
     Installs them only into a temporary folder. `dotnet build deploy/packages.proj -t:Release` creates the release.
 #>
-#Requires -Version 7.4
+#Requires -Version 7.6
 [CmdletBinding()]
 param(
     # The folder of the release.

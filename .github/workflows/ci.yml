@@ -32,7 +32,7 @@ jobs:
           fetch-depth: 0 # The version counts the commits.
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - name: Test
         run: dotnet test tests/Wiber.UnitTests -c Release
       - name: Pack
@@ -56,7 +56,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       # For the SDK that runs on Wine, and for other tools from conda-forge.
       - uses: mamba-org/setup-micromamba@v3
       # As root, the script installs the programs that the tests need, and the tests can create network namespaces.

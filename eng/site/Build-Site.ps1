@@ -3,7 +3,7 @@
 .SYNOPSIS
     Builds the manual as a site in out/site, and fails on a broken link or anchor.
 #>
-#Requires -Version 7.4
+#Requires -Version 7.6
 [CmdletBinding()]
 param(
     # The URL under which the repository's files can be browsed. Without it, a link to a source file becomes plain text.

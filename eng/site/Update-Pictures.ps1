@@ -7,7 +7,7 @@
     Needs Linux, tmux and Chromium, and takes about four minutes. It fails, and changes no picture, if a view lacks the text that
     its picture must show, or if the manual shows another set of pictures. Look at each picture before you commit it.
 #>
-#Requires -Version 7.4
+#Requires -Version 7.6
 [CmdletBinding()]
 param(
     # The browser. Default: the variable CHROMIUM, or else Debian's.

@@ -9,8 +9,8 @@ builder.Services.AddScoped<Billing>()
     .AddWiberWorkerWithResult<Invoice, string>("billing", (job, context, _) => context.Get<Billing>().SendAsync(job))
     .AddWiberWorker<CloseMonth, CloseMonthHandler>("billing", new() { Parallel = 10 })
     .AddWiberWorker<Summary, SummaryHandler>("billing")
-    .AddWiberWorker<Reminder>("billing", (job, _, _) => Console.Out.WriteLineAsync($"{job}"))
-    .AddWiberWorker<Cleanup>("billing", (job, _, _) => Console.Out.WriteLineAsync($"{job}"));
+    .AddWiberWorker<Reminder>("billing", (job, _, stop) => Console.Out.WriteLineAsync($"{job}", stop))
+    .AddWiberWorker<Cleanup>("billing", (job, _, stop) => Console.Out.WriteLineAsync($"{job}", stop));
 
 var app = builder.Build();
 app.MapPost("/invoices/{n}", async (int n, IJobStarter jobs) => (await jobs.StartAsync("billing", new Invoice(n))).Published.Id);

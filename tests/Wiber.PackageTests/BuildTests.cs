@@ -24,7 +24,7 @@ public sealed class BuildTests : IAsyncLifetime
         await File.WriteAllTextAsync(_workspace.PathOf("repo", "probe.csproj"), """
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <OutputType>Exe</OutputType>
                 <RunAnalyzersDuringBuild>false</RunAnalyzersDuringBuild>
               </PropertyGroup>
@@ -44,7 +44,7 @@ public sealed class BuildTests : IAsyncLifetime
     [Fact]
     public async Task A_commit_increases_the_version_of_a_program_without_recompiling_it()
     {
-        string program = _workspace.PathOf("repo", "bin", "Release", "net10.0", "probe.dll");
+        string program = _workspace.PathOf("repo", "bin", "Release", "net11.0", "probe.dll");
         await BuildAsync("build");
         Assert.Equal("1.2.0", await _workspace.RunAsync("dotnet", program));
         DateTime compiled = File.GetLastWriteTimeUtc(program);

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Net.Http.Json;
 using Confluent.Kafka;
 using Wiber.Client;
 using Wiber.Client.Api;

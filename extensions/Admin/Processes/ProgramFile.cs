@@ -13,7 +13,7 @@ namespace Wiber.Client.Processes;
 /// <param name="project">The folder of its sources, relative to the root of the tree.</param>
 internal sealed class ProgramFile(string name, string project)
 {
-    private const string TargetFramework = "net10.0";
+    private const string TargetFramework = "net11.0";
     private const string PortableExtension = ".dll";
 
     /// <summary>Where <c>dotnet tool</c> has the files of its tools, beside what starts them.</summary>

@@ -96,7 +96,7 @@ internal sealed class ServerCertificate : IDisposable
         using (certificate)
         {
             byte[] pkcs12 = certificate.Export(X509ContentType.Pkcs12);
-            return ImportKey(keyPath, store => new X509Certificate2(pkcs12, (string?)null, store));
+            return ImportKey(keyPath, store => X509CertificateLoader.LoadPkcs12(pkcs12, null, store));
         }
     }
 }

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Testing.Endurance;

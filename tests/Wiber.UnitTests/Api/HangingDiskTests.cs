@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Wiber.Node.Storage;
 using Wiber.UnitTests.Api.OpenApi;
 

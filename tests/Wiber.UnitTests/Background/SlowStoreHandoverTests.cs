@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Runtime.CompilerServices;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;

@@ -1,5 +1,4 @@
 using System.IO.Compression;
-using System.Net.Http.Json;
 using Wiber.Client.Configuration;
 using Wiber.Fuzz.Corpus;
 using Wiber.Node.Api.Kafka.Protocol;

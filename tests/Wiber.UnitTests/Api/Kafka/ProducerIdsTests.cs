@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Broker.Commands;

@@ -97,10 +97,10 @@ public sealed class NodeFilesTests : IDisposable
     public void The_executable_is_looked_for_from_near_to_far()
     {
         string name = OperatingSystem.IsWindows() ? "wiber-node.exe" : "wiber-node";
-        string program = Path.Combine(_directory, "Wiber.Tui", "bin", "Debug", "net10.0");
+        string program = Path.Combine(_directory, "Wiber.Tui", "bin", "Debug", "net11.0");
         string environment = Touch(_directory, "elsewhere", name);
-        string debug = Path.Combine(_directory, "Wiber.Node", "bin", "Debug", "net10.0");
-        string release = Path.Combine(_directory, "Wiber.Node", "bin", "Release", "net10.0");
+        string debug = Path.Combine(_directory, "Wiber.Node", "bin", "Debug", "net11.0");
+        string release = Path.Combine(_directory, "Wiber.Node", "bin", "Release", "net11.0");
 
         Assert.Throws<FileNotFoundException>(() => NodeExecutable.Locate(null, [program], []));
         Assert.Equal(Touch(program, "node", "any", "wiber-node.dll"), NodeExecutable.Locate(null, [program], []));

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Json;
 using Wiber.Client;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Model;

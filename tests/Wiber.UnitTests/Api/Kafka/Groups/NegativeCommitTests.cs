@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Model;
