@@ -57,6 +57,9 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 11.0.x
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       # For the SDK that runs on Wine, and for other tools from conda-forge.
       - uses: mamba-org/setup-micromamba@v3
       # As root, the script installs the programs that the tests need, and the tests can create network namespaces.

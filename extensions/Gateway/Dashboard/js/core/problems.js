@@ -66,7 +66,7 @@ export function problemList() {
       // A message can change with every poll, and a target can have several problems of one check.
       const keyOf = (/** @type {Problem} */ problem) =>
         `${problems.filter(each => titleOf(each) === titleOf(problem)).indexOf(problem)} ${titleOf(problem)}`;
-      keyed(list, problems, keyOf, problemRow, (/** @type {ReturnType<problemRow>} */ row, /** @type {Problem} */ problem) =>
+      keyed(list, problems, keyOf, problemRow, (/** @type {ReturnType<typeof problemRow>} */ row, /** @type {Problem} */ problem) =>
         row.show(problem, problems.indexOf(problem) >= phoneProblemsMax));
       setText(more, `Show all ${problems.length} problems`);
       setHidden(more, problems.length <= phoneProblemsMax);

@@ -22,7 +22,7 @@ function makeTile({ label }) {
 }
 
 /**
- * @param {ReturnType<makeTile>} parts
+ * @param {ReturnType<typeof makeTile>} parts
  * @param {Tile} tile
  */
 function showTile({ element, value }, tile) {

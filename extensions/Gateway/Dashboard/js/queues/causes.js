@@ -51,7 +51,7 @@ export function causesPanel(changed) {
     const { causes } = counted;
     const rest = counted.count - causes.reduce((sum, cause) => sum + cause.count, 0);
     keyed(list, causes, (/** @type {Cause} */ cause) => `${cause.id} ${cause.queue}`, causeRow,
-      (/** @type {ReturnType<causeRow>} */ row, /** @type {Cause} */ cause) => row.show(cause));
+      (/** @type {ReturnType<typeof causeRow>} */ row, /** @type {Cause} */ cause) => row.show(cause));
     setText(frame.heading, `${plural(counted.count, `${filter.state || 'failed'} job`)}, ${plural(counted.causeCount, 'cause')}`);
     setClass(status, 'hint');
     setText(status, rest > 0

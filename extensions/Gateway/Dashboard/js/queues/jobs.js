@@ -119,7 +119,7 @@ export function jobsPanel(changed, { showRun, isSearch = false } = {}) {
 
     const chosen = page.jobs.filter(job => selected.has(keyOf(job))).length;
     keyed(rows, page.jobs, keyOf, (/** @type {Job} */ job) => jobRow(job, choose, act),
-      (/** @type {ReturnType<jobRow>} */ row, /** @type {Job} */ job) => row.show(job, selected.has(keyOf(job))));
+      (/** @type {ReturnType<typeof jobRow>} */ row, /** @type {Job} */ job) => row.show(job, selected.has(keyOf(job))));
     all.checked = chosen > 0 && chosen === page.jobs.length;
     all.indeterminate = chosen > 0 && !all.checked;
     setHidden(table, page.jobs.length === 0);

@@ -25,7 +25,7 @@ export function recentRuns() {
       latest.href = runAddress(schedule.name);
       setHidden(latest, !runs[0]?.run);
       keyed(links, runs, (/** @type {Run} */ run) => `${run.id} ${run.queue}`, runLink,
-        (/** @type {ReturnType<runLink>} */ link, /** @type {Run} */ run) => link.show(run, run === runs[0]));
+        (/** @type {ReturnType<typeof runLink>} */ link, /** @type {Run} */ run) => link.show(run, run === runs[0]));
     },
   };
 }
