@@ -19,7 +19,7 @@
     ./build.ps1 -Task Install -Native
     Installs native programs, which start faster and take several times as long to build.
 #>
-#Requires -Version 7
+#Requires -Version 7.6
 [CmdletBinding()]
 param(
     # The tasks to run. They always run in the order Build, Test, Pack, Install.

@@ -19,7 +19,7 @@ Describe 'The tutorial' {
     It 'has its commands in blocks, where they are tested' {
         # Even a bare name can be an instruction. The first two precede the session, and the last describes a block.
         (Get-InlineCode tutorial.md) -match '\s|\w-\w|^(wiber|pwsh)$|\.ps1' |
-            Should -Be 'dotnet tool install --global PowerShell --version "7.6.*"', 'pwsh', 'Send-WiberMessage'
+            Should -Be 'dotnet tool install --global PowerShell', 'pwsh', 'Send-WiberMessage'
         $page -replace $blockPattern -split '\n' -match '```|^ {4}' | Should -BeNullOrEmpty -Because 'only PowerShell blocks are run'
     }
 
