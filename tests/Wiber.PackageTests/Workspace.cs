@@ -42,7 +42,7 @@ internal sealed class Workspace : IDisposable
     /// <summary>Runs a script in a new PowerShell session and returns its output.</summary>
     public Task<string> RunPowerShellAsync(string script) => RunAsync(
         "dotnet",
-        Path.Combine(ReadMetadata("PowerShell"), OperatingSystem.IsWindows() ? "win" : "unix", "pwsh.dll"),
+        ReadMetadata("PowerShell"),
         "-NoProfile",
         "-NonInteractive",
         "-Command",

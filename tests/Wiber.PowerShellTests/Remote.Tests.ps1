@@ -31,9 +31,7 @@ Describe 'By address' -Tag NotOnWine {
     It 'the log and the diagnostic archive come from the node' {
         (Get-WiberLog only -Tail 1000).Text | Should -Contain '[only] restarting: API request'
         [string] $archive = Export-WiberDiagnostic (Join-Path $TestDrive 'case.zip')
-
-        # The PowerShell 7.4 test host has no Expand-Archive.
-        [IO.Compression.ZipFile]::ExtractToDirectory($archive, (Join-Path $TestDrive 'case'))
+        Expand-Archive $archive (Join-Path $TestDrive 'case')
         Get-Content (Join-Path $TestDrive 'case' 'nodes' 'only' 'console.log') -Raw | Should -Match 'restarting: API request'
     }
 

@@ -94,11 +94,11 @@ internal static class ScenarioRun
         if (Environment.GetEnvironmentVariable("WIBER_PWSH") is { Length: > 0 } other)
         {
             start.FileName = other;
-            start.Environment["WIBER_POWERSHELL_PACKAGE"] = Place("PowerShell");
+            start.Environment["WIBER_POWERSHELL_PACKAGE"] = Place("PowerShellPackage");
         }
         else
         {
-            start.ArgumentList.Add(Path.Combine(Place("PowerShell"), OperatingSystem.IsWindows() ? "win" : "unix", "pwsh.dll"));
+            start.ArgumentList.Add(Place("PowerShell"));
         }
 
         foreach (string argument in (string[])["-NoProfile", "-NonInteractive", "-Command", command])

@@ -20,8 +20,8 @@ public sealed class WindowsBuild : IAsyncLifetime
     /// <summary>The folder with the self-contained <c>wiber.exe</c> and <c>wiber-node.exe</c>.</summary>
     public string Programs { get; } = Path.Combine(Root, "out", "programs", "win-x64");
 
-    /// <summary>PowerShell's own console host.</summary>
-    public string PowerShell { get; } = ToWindows(Path.Combine(ReadMetadata("PowerShell"), "win", "pwsh.exe"));
+    /// <summary>PowerShell 7.6, the last release with an MSI, which Windows servers run.</summary>
+    public string PowerShell { get; } = ToWindows(Path.Combine(ReadMetadata("PowerShellPackage"), "win", "pwsh.exe"));
 
     /// <summary>The module with programs.</summary>
     public string Module { get; } = ToWindows(Path.Combine(Packages, "module", "Wiber"));
@@ -47,7 +47,10 @@ public sealed class WindowsBuild : IAsyncLifetime
         Assert.True(
             Directory.Exists(Programs),
             "The programs for Windows are missing. Run: dotnet build deploy/packages.proj -t:PackPrograms -p:Systems=win-x64");
-        WindowsRun install = await RunAsync(_folder, "dotnet.exe", "tool", "install", "Wiber", "--tool-path", Tools, "--source", ToWindows(Packages));
+
+        // The SDK on Wine is older than the tool, and would look only for its own framework.
+        WindowsRun install = await RunAsync(
+            _folder, "dotnet.exe", "tool", "install", "Wiber", "--tool-path", Tools, "--source", ToWindows(Packages), "--framework", "net11.0");
         Assert.True(install.ExitCode == 0, install.ToString());
     }
 

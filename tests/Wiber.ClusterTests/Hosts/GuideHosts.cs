@@ -38,7 +38,7 @@ internal sealed class GuideHosts : IAsyncDisposable
             $"{_root}/bin/pwsh",
             Environment.GetEnvironmentVariable("WIBER_PWSH") is { Length: > 0 } pwsh
                 ? $"exec '{pwsh}' \"$@\""
-                : $"exec dotnet '{PlaceOf("PowerShell")}unix/pwsh.dll' \"$@\"");
+                : $"exec dotnet '{PlaceOf("PowerShell")}' \"$@\"");
         WriteProgram($"{_root}/bin/ssh", $"host=$1; shift; exec '{_root}'/\"$host.run\" \"$@\" </dev/null");
         WriteProgram(
             $"{_root}/bin/scp",
