@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using Microsoft.AspNetCore.Mvc.Testing;
 using Wiber.Client.Hosting;
 using Wiber.Client.Testing;

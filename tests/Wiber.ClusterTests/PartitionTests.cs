@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Testing;

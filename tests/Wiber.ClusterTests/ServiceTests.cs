@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Net;
-using System.Net.Http.Json;
 using System.Text.RegularExpressions;
 using Wiber.Client.Api;
 using Wiber.Client.Processes;
