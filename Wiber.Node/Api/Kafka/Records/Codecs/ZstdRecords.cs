@@ -1,4 +1,4 @@
-using ZstdSharp;
+using System.IO.Compression;
 
 namespace Wiber.Node.Api.Kafka.Records.Codecs;
 
@@ -7,28 +7,17 @@ namespace Wiber.Node.Api.Kafka.Records.Codecs;
 /// </summary>
 internal static class ZstdRecords
 {
-    /// <summary>Its tables are large. One is kept for the next batch.</summary>
-    private static Decompressor? _spare;
-
     public static void Unpack(ReadOnlySpan<byte> packed, UnpackedRecords unpacked)
     {
-        // By what the frame says or, if it does not, by the number of its blocks.
-        ulong bytesMax = Decompressor.GetDecompressedSize(packed);
-        int room = (int)Math.Min(bytesMax, (ulong)unpacked.BytesLeft);
-        Decompressor decompressor = Interlocked.Exchange(ref _spare, null) ?? new Decompressor();
-        try
+        // Without a stated size, the bound is that of full blocks. None is returned over 2 GiB, even if the blocks are small.
+        long bytesMax = ZstandardDecoder.TryGetMaxDecompressedLength(packed, out long bound) ? bound : unpacked.BytesLeft;
+        int room = (int)Math.Min(bytesMax, unpacked.BytesLeft);
+        if (!ZstandardDecoder.TryDecompress(packed, unpacked.GetSpan(room)[..room], out int bytes))
         {
-            if (!decompressor.TryUnwrap(packed, unpacked.GetSpan(room)[..room], out int bytes))
-            {
-                unpacked.RequireRoom((long)Math.Min(bytesMax, long.MaxValue));
-                throw new InvalidDataException("the decompressed data is larger than the zstd frame specifies");
-            }
+            unpacked.RequireRoom(bytesMax);
+            throw new InvalidDataException("the zstd frame is corrupt");
+        }
 
-            unpacked.Advance(bytes);
-        }
-        finally
-        {
-            Interlocked.Exchange(ref _spare, decompressor)?.Dispose();
-        }
+        unpacked.Advance(bytes);
     }
 }

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.IO.Compression;
 using K4os.Compression.LZ4;
+using Snappier;
 using Wiber.Fuzz.Corpus;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
@@ -60,22 +61,59 @@ public sealed class PackedRecordsTests
         (int codec, byte[] packed) = form switch
         {
             "gzip" => (1, GzipOfZeros()),
-            "snappy" => (2, [0xff, 0xff, 0xff, 0xff, 0x0f, 0, 0]),
-            "snappy in a frame" =>
-                (2, [0x82, .. "SNAPPY"u8, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 6, 0xff, 0xff, 0xff, 0xff, 7, 0]),
+            "snappy" => (2, SnappyOfZeros()),
+            "snappy in a frame" => (2, SnappyFrame(SnappyOfZeros())),
             "lz4" => (3, Lz4OfZeros()),
             "zstd" => (4, [0x28, 0xb5, 0x2f, 0xfd, 0, 0xa0, .. ZstdBlocksOfZeros()]),
             _ => (4, [0x28, 0xb5, 0x2f, 0xfd, 0x80, 0xa0, .. BitConverter.GetBytes(Largest), .. ZstdBlocksOfZeros()]),
         };
+        AssertRefusedWithLittleMemory(KafkaError.MessageTooLarge, BatchOf(codec, packed));
+    }
+
+    [Fact]
+    public void A_snappy_block_that_cannot_have_its_stated_length_is_corrupt()
+    {
+        AssertRefusedWithLittleMemory(KafkaError.InvalidRecord, BatchOf(2, [0xff, 0xff, 0xff, 0xff, 0x0f, 0, 0]));
+        AssertRefusedWithLittleMemory(KafkaError.InvalidRecord, BatchOf(2, SnappyFrame([0xff, 0xff, 0xff, 0xff, 7, 0])));
+    }
+
+    /// <summary>Each block could hold 128 KiB, so the frame's bound exceeds 2 GiB.</summary>
+    [Fact]
+    public void A_zstd_frame_of_many_small_blocks_is_read()
+    {
+        const int EmptyBlocksBytes = 3 * 20_000;
+        byte[] records = Plain[RecordBatchFormat.HeaderBytes..];
+        byte[] lastBlock = [.. BitConverter.GetBytes(records.Length << 3 | 1)[..3], .. records];
+        byte[] batch = BatchOf(4, [0x28, 0xb5, 0x2f, 0xfd, 0, 0xa0, .. new byte[EmptyBlocksBytes], .. lastBlock]);
+
+        Assert.Equal(RecordBatchTests.Show(Plain), RecordBatchTests.Show(batch, LargeBytesMax));
+    }
+
+    private static byte[] BatchOf(int codec, byte[] packed)
+    {
         byte[] batch = [.. Plain.AsSpan(0, RecordBatchFormat.HeaderBytes), .. packed];
         BinaryPrimitives.WriteInt16BigEndian(batch.AsSpan(RecordBatchFormat.Attributes), (short)codec);
         SampleRecords.Seal(batch);
+        return batch;
+    }
+
+    private static void AssertRefusedWithLittleMemory(KafkaError error, byte[] batch)
+    {
         Assert.True(batch.Length < LargeBytesMax / 2);
 
         long before = GC.GetAllocatedBytesForCurrentThread();
-        RecordBatchTests.AssertRefused(KafkaError.MessageTooLarge, batch, LargeBytesMax);
+        RecordBatchTests.AssertRefused(error, batch, LargeBytesMax);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 4 * LargeBytesMax);
     }
+
+    /// <summary>Snappy compresses at most 21 to 1.</summary>
+    private static byte[] SnappyOfZeros() => Snappy.CompressToArray(new byte[8 * LargeBytesMax]);
+
+    private static byte[] SnappyFrame(byte[] block) =>
+    [
+        0x82, .. "SNAPPY"u8, 0, 0, 0, 0, 1, 0, 0, 0, 1,
+        .. BitConverter.GetBytes(BinaryPrimitives.ReverseEndianness(block.Length)), .. block,
+    ];
 
     private static byte[] GzipOfZeros()
     {
