@@ -60,7 +60,9 @@ internal sealed class CellReader(CultureInfo? specified)
         // PowerShell's literals, such as 0x10 and 1.5GB, are the same in every culture.
         if (isNumber && Regex.IsMatch(text, @"^(0x[0-9a-f]{1,7}|[0-9]{1,12}(\.[0-9]{1,2})?[kmgtp]b)$", RegexOptions.IgnoreCase))
         {
-            return Read(name, LanguagePrimitives.ConvertTo(text, typeof(decimal), Invariant), type);
+            // Without the suffix d, a fraction is a double, whose binary error .NET 11 carries into the decimal.
+            string literal = text.Contains('.', StringComparison.Ordinal) ? text.Insert(text.Length - 2, "d") : text;
+            return Read(name, LanguagePrimitives.ConvertTo(literal, typeof(decimal), Invariant), type);
         }
 
         return Choose(name, text, type, specified);
