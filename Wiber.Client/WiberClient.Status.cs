@@ -172,10 +172,8 @@ public sealed partial class WiberClient
         var survey = new Survey();
         List<Task<(Uri Node, NodeStatus? Status)>> open =
             _nodes.Select(node => AskForLeaderAsync(node, survey, enough.Token)).ToList();
-        while (open.Count > 0)
+        await foreach (Task<(Uri Node, NodeStatus? Status)> first in Task.WhenEach(open).ConfigureAwait(false))
         {
-            Task<(Uri Node, NodeStatus? Status)> first = await Task.WhenAny(open).ConfigureAwait(false);
-            open.Remove(first);
             (Uri node, NodeStatus? status) = await first.ConfigureAwait(false);
             if (WithLinks(links => links.FindAddress(status?.Leader)) is { } leader && FindMemberAt(node) != status!.Node)
             {

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 using Wiber.Client.Files;
@@ -29,11 +30,7 @@ internal static class ApiToken
     private const int FileBytesMax = 16 * 1024;
 
     /// <summary>Creates a random token.</summary>
-    public static string Create()
-    {
-        string random = Convert.ToBase64String(RandomNumberGenerator.GetBytes(RandomBytes));
-        return Prefix + random.TrimEnd('=').Replace('+', '-').Replace('/', '_');
-    }
+    public static string Create() => Prefix + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(RandomBytes));
 
     /// <summary>Determines whether a text has the form of a token from <see cref="Create"/>.</summary>
     public static bool IsWellFormed(string? text) =>

@@ -80,7 +80,7 @@ public sealed class MeasureWiberClusterCommand : ClusterCommand
     internal override void ProcessInput()
     {
         ClusterConnection connection = ConnectToLeader();
-        string topic = Topic ?? $"wiber-measure-{Convert.ToHexString(RandomNumberGenerator.GetBytes(6)).ToLowerInvariant()}";
+        string topic = Topic ?? $"wiber-measure-{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(6))}";
         string action = CountMax is null ? $"Send messages for {Duration}" : $"Send {Count} messages";
         if (!ShouldProcess(Topic is null ? $"temporary topic {topic}" : $"topic {topic}", action))
         {

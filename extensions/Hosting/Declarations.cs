@@ -63,9 +63,7 @@ internal sealed class DeclarationService(
     private readonly ILogger _logger = loggers.CreateLogger($"{typeof(DeclarationService).Namespace}.Declarations");
     private Dictionary<string, OutgoingMessage> _jobs = [];
 
-    /// <summary>
-    /// A payload without JSON metadata must fail the start. In the background, it would stop the host with exit code 0.
-    /// </summary>
+    /// <summary>A payload without JSON metadata must fail the start, instead of stopping a running host.</summary>
     public override Task StartAsync(CancellationToken cancellationToken)
     {
         _jobs = declarations.Schedules.Where(each => each.Value is not null)

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Text;
 
 namespace Wiber.Client.Api.Groups;
@@ -15,7 +16,7 @@ internal static class GroupSegment
     {
         ArgumentNullException.ThrowIfNull(name);
         return name is "." or ".." or [Prefix, ..] || name.Contains('%', StringComparison.Ordinal)
-            ? Prefix + Convert.ToBase64String(Encoding.UTF8.GetBytes(name)).TrimEnd('=').Replace('+', '-').Replace('/', '_')
+            ? Prefix + Base64Url.EncodeToString(Encoding.UTF8.GetBytes(name))
             : Uri.EscapeDataString(name);
     }
 
@@ -25,20 +26,8 @@ internal static class GroupSegment
     public static string Decode(string routeValue)
     {
         ArgumentNullException.ThrowIfNull(routeValue);
-        return (routeValue is [Prefix, ..] ? TryDecodeBase64(routeValue[1..]) : null)
-            ?? routeValue.Replace("%2F", "/", StringComparison.OrdinalIgnoreCase);
-    }
-
-    private static string? TryDecodeBase64(string text)
-    {
-        try
-        {
-            string padded = text.Replace('-', '+').Replace('_', '/').PadRight((text.Length + 3) / 4 * 4, '=');
-            return Encoding.UTF8.GetString(Convert.FromBase64String(padded));
-        }
-        catch (FormatException)
-        {
-            return null;
-        }
+        return routeValue is [Prefix, .. var encoded] && Base64Url.IsValid(encoded)
+            ? Encoding.UTF8.GetString(Base64Url.DecodeFromChars(encoded))
+            : routeValue.Replace("%2F", "/", StringComparison.OrdinalIgnoreCase);
     }
 }

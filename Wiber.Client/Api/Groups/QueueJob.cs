@@ -44,7 +44,6 @@ public sealed class QueueJob
 
     /// <summary>Gets the number of attempts, including a running one. A job that is done has it only with kept output.</summary>
     [JsonIgnore]
-    [JsonPropertyName("ignoredAttempts")] // .NET 8 binds an ignored init property too, so it needs a distinct name.
     public int Attempts { get => _attempts; init => _attempts = value; }
 
     /// <summary>Gets the member that holds the job, or else the one whose attempt failed last, or null.</summary>

@@ -8,8 +8,7 @@ namespace Wiber.Client.Api.Groups;
 /// </summary>
 public sealed record QueuePolicy
 {
-    // These come first, because the JSON source generator of .NET 8 initializes even an ignored property, with null.
-    // Their JSON names differ, so that the node rejects a field such as timeLimit instead of ignoring it.
+    // The time spans have other JSON names, so that the node rejects a field such as timeLimit instead of ignoring it.
 
     /// <summary>Gets <see cref="PauseMs"/> as a time span.</summary>
     [JsonIgnore]

@@ -124,7 +124,7 @@ internal static class TokenFile
         $"{ScramMark} {HexOf(entry)} {string.Join(' ', entry.Scram.Select(credential => credential.Format()))}",
     ];
 
-    private static string HexOf(TokenEntry entry) => Convert.ToHexString(entry.Hash.Span).ToLowerInvariant();
+    private static string HexOf(TokenEntry entry) => Convert.ToHexStringLower(entry.Hash.Span);
 
     private static bool IsNamed(TokenEntry token, string name) => token.Name.Equals(name, StringComparison.Ordinal);
 

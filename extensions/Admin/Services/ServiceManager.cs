@@ -44,7 +44,7 @@ internal abstract class ServiceManager
         get
         {
             string path = OperatingSystem.IsWindows() ? Config.FilePath.ToUpperInvariant() : Config.FilePath;
-            return Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(path)), 0, 4).ToLowerInvariant();
+            return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(path)), 0, 4);
         }
     }
 
