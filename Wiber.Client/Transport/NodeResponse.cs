@@ -18,8 +18,9 @@ internal static class NodeResponse
     /// </summary>
     public static WiberApiException Unreachable(Uri node, Exception error)
     {
+        // SslStream wraps the AuthenticationException of a validation callback in another one.
         Exception cause = error;
-        while (cause.InnerException is { } inner && cause is not AuthenticationException)
+        while (cause.InnerException is { } inner && (cause is not AuthenticationException || inner is AuthenticationException))
         {
             cause = inner;
         }
