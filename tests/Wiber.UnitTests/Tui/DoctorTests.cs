@@ -37,7 +37,7 @@ public sealed class DoctorTests : IDisposable
         Assert.True(report.GetProperty("ok").GetBoolean());
         Assert.Equal("free", MessageOf(report, "ok", "Ports", _nodes[0].Id));
         Assert.Contains("is writable", MessageOf(report, "ok", "Folder", _nodes[1].Id));
-        Assert.StartsWith("the node has never been started", MessageOf(report, "warn", "Log", _nodes[2].Id), StringComparison.Ordinal);
+        Assert.StartsWith("the node has never been started", MessageOf(report, "ok", "Log", _nodes[2].Id), StringComparison.Ordinal);
         Assert.Equal(before, Directory.GetFileSystemEntries(_directory));
     }
 

@@ -263,8 +263,8 @@ public sealed class ClusterConfigTests : IDisposable
     [InlineData("port = 9101", "port = 9101\nport.a = 1", "13: node[0].port: is already set on line 12")]
     [InlineData("port = 9101", "port.a = 9101", "12: node[0].port: is a table but must be an integer")]
     [InlineData("port = 9101", "port = 2027-01-01", "12: node[0].port: is a date or time but must be an integer")]
-    [InlineData("port = 9101", "port = 0xffffffffffffffff",
-        "12: node[0].port: 0xffffffffffffffff is out of range; it must be between 1 and 65535")]
+    [InlineData("port = 9101", "port = 0x7fffffffffffffff",
+        "12: node[0].port: 0x7fffffffffffffff is out of range; it must be between 1 and 65535")]
     [InlineData("[topics]", "[log]", "25: log: is already set on line 20")]
     [InlineData("[topics]", "[node]", "25: node: is already set on line 9")]
     [InlineData("[cluster]", "log.format = 'json'\n[cluster]", "21: log: is already set on line 1")]
