@@ -172,7 +172,7 @@ while ($Row.Amount -eq 1000 -and -not (Test-Path killed)) { Set-Content halfway 
             ($workers -replace '.* -Problem .*'), 'Start-Sleep 600'
         $program = (Get-Process -Id $PID).Path
         $arguments = @(if ((Split-Path $program -LeafBase) -eq 'dotnet') { Join-Path $PSHOME 'pwsh.dll' })
-        $script:worker = Start-Process $program ($arguments + '-NoProfile', 'first.ps1') -PassThru -RedirectStandardOutput first.log
+        $script:worker = Start-Process $program ($arguments + '-NoProfile', 'first.ps1') -NoNewWindow -PassThru -RedirectStandardOutput first.log
         Start-WiberSchedule nightly
         Wait-Until { Test-Path halfway } -For 'row 1000' -Seconds 180
 
