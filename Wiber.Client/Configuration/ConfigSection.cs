@@ -206,7 +206,6 @@ internal sealed class ConfigSection
     {
         if (found.Value is IntegerValueSyntax number)
         {
-            // The error quotes the token, because Tomlyn reads a hexadecimal number above long.MaxValue as a negative one.
             return InRange(key, number.Value, number.Token!.Text, min, max);
         }
 
