@@ -65,7 +65,9 @@ internal sealed class CellReader(CultureInfo? specified)
             return Read(name, LanguagePrimitives.ConvertTo(literal, typeof(decimal), Invariant), type);
         }
 
-        return Choose(name, text, type, specified);
+        // PowerShell converts a single value to a generic list through its text, which changes a decimal's digits in 7.7.
+        object read = Choose(name, text, type, specified);
+        return element is null ? read : new[] { read };
     }
 
     private static object Choose(string name, string text, Type type, CultureInfo? only)

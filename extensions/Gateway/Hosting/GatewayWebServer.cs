@@ -30,6 +30,9 @@ internal static class GatewayWebServer
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Logging.AddProvider(new ErrorOutput(Console.Error));
+
+        // With this category enabled, ASP.NET Core starts an activity for each request, and throws if its Host is not valid Punycode.
+        builder.Logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
         builder.Services.AddRoutingCore();
         builder.Services.AddResponseCompression(compression =>
         {
