@@ -32,11 +32,11 @@ public sealed class RemoteManagementTests(ITestOutputHelper output)
         await TestCluster.WaitUntilAsync(
             async () => (next = (await cluster.GetStatusAsync(others[0]))?.Leader) is not null && next != leader, "a new leader");
         await tmux.ShowsAsync("2/3 up", screen => others.All(id => PaneShows(screen, id, $"LEADER -> {next}")));
-        int pid = await cluster.Node(leader).StartAsync();
+        await cluster.Node(leader).StartAsync();
         await cluster.WaitUntilHealthyAsync();
 
-        // The pid is in the first line that the new process logs, so the pane has resumed where it stopped.
-        await tmux.ShowsAsync("3/3 up", screen => PaneShows(screen, leader, $"pid {pid}"));
+        // Each process logs its address first, so the pane has resumed where it stopped.
+        await tmux.ShowsAsync("3/3 up", screen => ReadPane(screen, leader).AsSpan().Count($"API {leader}.") == 2);
         output.WriteLine(await tmux.ReadScreenAsync());
     }
 
@@ -89,10 +89,12 @@ public sealed class RemoteManagementTests(ITestOutputHelper output)
     }
 
     /// <summary>The panes are side by side in the order of the node IDs, and wrap long lines.</summary>
-    private static bool PaneShows(string screen, string node, string text)
+    private static bool PaneShows(string screen, string node, string text) => ReadPane(screen, node).Contains(text, StringComparison.Ordinal);
+
+    private static string ReadPane(string screen, string node)
     {
         IEnumerable<string[]> rows = screen.Split('\n').Select(row => row.Split('│')).Where(row => row.Length == 3);
-        return string.Join(' ', rows.Select(row => row[node[1] - '1'].Trim())).Contains(text, StringComparison.Ordinal);
+        return string.Join(' ', rows.Select(row => row[node[1] - '1'].Trim()));
     }
 
     /// <summary>The command line of a CLI on the client's host that knows one address, the CA and the admin token.</summary>
