@@ -79,7 +79,7 @@ internal sealed class AnswersTrial
         await _meter.TimeAsync("older still", () => PressAsync("Older"), Found, AllFound);
         await _meter.TimeAsync("newer messages", () => PressAsync("Newer"), Found, AllFound);
         await _meter.TimeAsync("open a message", () => Rows.Nth(3).ClickAsync(), Dialog.Locator(".payload-whole"));
-        await _meter.TimeAsync("find the same key", () => Dialog.GetByRole(AriaRole.Button, new() { Name = "Find messages with the same Key" }).ClickAsync(), Found, AllFound);
+        await _meter.TimeAsync("find the same key", () => Dialog.GetByRole(AriaRole.Button, new() { Name = "Find same Key" }).ClickAsync(), Found, AllFound);
         await FindAsync("the oldest messages", () => Field("From").SelectOptionAsync("earliest"));
         await _meter.TimeAsync("next page", () => PressAsync("Next page"), Found, AllFound);
         await FindAsync("from an offset in the middle", async () =>

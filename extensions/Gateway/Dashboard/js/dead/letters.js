@@ -149,7 +149,7 @@ function letterRow(letter, box) {
     cell('number attempts', count(letter.attempts)),
     cell('reason', letter.reason),
     cell('letter', h('button', {
-      type: 'button', class: 'row-open payload', text: beginning(message, payloadCharsMax) || '(empty)', 'aria-label': `Open ${placeText(message)}`,
+      type: 'button', class: 'row-open payload', text: beginning(message, payloadCharsMax) || '(empty)', title: `Open ${placeText(message)}`,
       on: { click: () => showMessage(message) },
     }), fieldLine({ ...message, headerList: headersOf(message).filter(({ name }) => !name.startsWith(ownHeaders)) })));
 }

@@ -186,7 +186,7 @@ function fieldList(message, find) {
   return h('dl', { class: 'detail' }, ...rows.flatMap(([label, value, conditions]) => [
     h('dt', { text: label }),
     h('dd', {}, String(value), conditions
-      ? h('button', { type: 'button', class: 'quiet find-same', text: 'Find same', 'aria-label': `Find messages with the same ${label}`, on: {
+      ? h('button', { type: 'button', class: 'quiet find-same', text: 'Find same', 'aria-label': `Find same ${label}`, on: {
         click: () => find(conditions),
       } })
       : null),
