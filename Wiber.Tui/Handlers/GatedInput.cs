@@ -15,26 +15,26 @@ internal sealed class GatedInput(byte[] input, List<int> gates) : IDisposable
     private Process? _holder;
     private Task _writing = Task.CompletedTask;
 
-    /// <summary>Returns the handle for the program to inherit. Hold <see cref="ProgramStarter.Gate"/>.</summary>
+    /// <summary>Returns the handle from which the program reads. Call it from <see cref="ProgramStarter.Start"/>.</summary>
     public SafeHandle Open()
     {
+        _pipe = new AnonymousPipeServerStream(PipeDirection.Out);
         if (OperatingSystem.IsWindows())
         {
-            _pipe = new AnonymousPipeServerStream(PipeDirection.Out, HandleInheritability.Inheritable);
             return _pipe.ClientSafePipeHandle;
         }
 
-        _pipe = new AnonymousPipeServerStream(PipeDirection.Out);
         try
         {
             // A killed worker closes the pipe before its program ends. A second owner of the write end makes the program wait
             // instead of seeing a truncated input.
             var sleep = new ProcessStartInfo(SystemProgram.Locate("sleep"), $"{int.MaxValue}")
             {
+                StandardInputHandle = UnixPipe.Borrow(_pipe.SafePipeHandle),
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
             };
-            _holder = ProgramStarter.WithInput(() => UnixPipe.Borrow(_pipe.SafePipeHandle), () => Process.Start(sleep));
+            _holder = Process.Start(sleep);
         }
         catch (Win32Exception)
         {

@@ -3,57 +3,27 @@ using System.Diagnostics;
 using System.IO.Pipes;
 using System.Runtime.InteropServices;
 using System.Text;
+using Microsoft.Win32.SafeHandles;
 using Wiber.Client.Processes;
-using Wiber.Tui.Terminal;
 
 namespace Wiber.Tui.Handlers;
 
 /// <summary>
 /// Starts a program whose standard input is complete before it runs. If the input were streamed and this process were killed halfway,
 /// the program would see an ordinary end of file and process a truncated payload. <see cref="GatedInput"/> is the exception.
-/// <para>
-/// <see cref="Process"/> cannot redirect from a handle, so the program inherits one: this process replaces its own standard input for
-/// the duration of the start.
-/// </para>
 /// </summary>
 internal static partial class ProgramStarter
 {
-    private const int StandardInputWindows = -10;
-
     /// <summary>Every system's pipes hold this much.</summary>
     private const int PipeBytesMin = 4_096;
 
-    public static readonly Lock Gate = new();
-
-    /// <summary>The original standard input. Null if the process was started without one: descriptor 0 is then the runtime's.</summary>
-    private static readonly nint? Original =
-        OperatingSystem.IsWindows() ? GetStdHandle(StandardInputWindows)
-        : StandardDescriptor.IsGiven(StandardDescriptor.Input) ? UnixPipe.Dup(StandardDescriptor.Input)
-        : null;
+    /// <summary>On macOS, a new pipe is inheritable for a moment, and an inherited write end would keep it open.</summary>
+    private static readonly Lock Gate = new();
 
     public static bool SharesProcessGroup(bool usesTerminal) => !OperatingSystem.IsWindows() && (usesTerminal || !SessionStarter.IsNeeded);
 
     /// <summary>Returns the encoding of a new console on Windows.</summary>
     public static Encoding GetConsoleEncoding() => CodePagesEncodingProvider.Instance.GetEncoding(GetOEMCP()) ?? Encoding.UTF8;
-
-    /// <summary>
-    /// For a Unix process without a standard input: executes the same command line again, with /dev/null as its input. Returns
-    /// only if that fails.
-    /// </summary>
-    public static void RestartWithEmptyInput()
-    {
-        if (Environment.ProcessPath is not { } program)
-        {
-            return;
-        }
-
-        // The first argument is the assembly, which only the dotnet host needs.
-        bool isHosted = Path.GetFileName(program) == "dotnet";
-        string?[] arguments = [program, .. Environment.GetCommandLineArgs().Skip(isHosted ? 0 : 1), null];
-        using SafeHandle empty = File.OpenHandle("/dev/null");
-        SetStandardInput(empty.DangerousGetHandle());
-        _ = Execute(program, arguments);
-    }
 
     /// <param name="start">The program.</param>
     /// <param name="openInput">Opens its standard input.</param>
@@ -69,44 +39,21 @@ internal static partial class ProgramStarter
             start.StandardErrorEncoding = GetConsoleEncoding();
             start.StandardOutputEncoding = start.RedirectStandardOutput ? start.StandardErrorEncoding : null;
         }
-        else if (!SharesProcessGroup(usesTerminal))
-        {
-            lock (Gate)
-            {
-                using SafeHandle input = openInput();
-                return SupervisedProcess.StartInSession(start, input);
-            }
-        }
-
-        return WithInput(openInput, () => SupervisedProcess.Start(start));
-    }
-
-    /// <summary>Starts a process while this one has another standard input, which the new process inherits.</summary>
-    public static T WithInput<T>(Func<SafeHandle> openInput, Func<T> start)
-    {
-        if (Original is not { } original)
-        {
-            throw new IOException(
-                "cannot pass the message to the program, because wiber was started with its standard input closed; "
-                + "add < /dev/null to the wiber command");
-        }
 
         lock (Gate)
         {
-            using SafeHandle filled = openInput();
-            SetStandardInput(filled.DangerousGetHandle());
-            try
+            using SafeHandle input = openInput();
+            if (!OperatingSystem.IsWindows() && !SharesProcessGroup(usesTerminal))
             {
-                return start();
+                return SupervisedProcess.StartInSession(start, input);
             }
-            finally
-            {
-                SetStandardInput(original);
-            }
+
+            start.StandardInputHandle = new SafeFileHandle(input.DangerousGetHandle(), ownsHandle: false);
+            return SupervisedProcess.Start(start);
         }
     }
 
-    /// <summary>Returns a handle from which the whole input can be read. Hold <see cref="Gate"/>.</summary>
+    /// <summary>Returns a handle from which the whole input can be read. Call it from <see cref="Start"/>.</summary>
     public static SafeHandle Fill(byte[] input) => FillPipe(input) ?? FillFile(input);
 
     /// <summary>Returns the read end of a pipe that holds the whole input, or null if no pipe is large enough.</summary>
@@ -117,9 +64,8 @@ internal static partial class ProgramStarter
             return null;
         }
 
-        // On Unix, dup2 makes the descriptor inheritable.
-        HandleInheritability inheritability = OperatingSystem.IsWindows() ? HandleInheritability.Inheritable : HandleInheritability.None;
-        using var pipe = new AnonymousPipeServerStream(PipeDirection.Out, inheritability, Math.Max(input.Length, PipeBytesMin));
+        int capacity = Math.Max(input.Length, PipeBytesMin);
+        using var pipe = new AnonymousPipeServerStream(PipeDirection.Out, HandleInheritability.None, capacity);
         if (OperatingSystem.IsLinux() && pipe.OutBufferSize < input.Length)
         {
             pipe.DisposeLocalCopyOfClientHandle();
@@ -137,8 +83,7 @@ internal static partial class ProgramStarter
         try
         {
             File.WriteAllBytes(path, input);
-            FileShare share = FileShare.Read | FileShare.Delete | (OperatingSystem.IsWindows() ? FileShare.Inheritable : 0);
-            return File.OpenHandle(path, FileMode.Open, FileAccess.Read, share);
+            return File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete);
         }
         finally
         {
@@ -146,27 +91,6 @@ internal static partial class ProgramStarter
         }
     }
 
-    private static void SetStandardInput(nint handle)
-    {
-        if (OperatingSystem.IsWindows() ? !SetStdHandle(StandardInputWindows, handle) : Dup2((int)handle, StandardDescriptor.Input) < 0)
-        {
-            throw new Win32Exception(Marshal.GetLastPInvokeError());
-        }
-    }
-
-    [LibraryImport("libc", EntryPoint = "execv", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Execute(string program, string?[] arguments);
-
     [LibraryImport("kernel32")]
     private static partial int GetOEMCP();
-
-    [LibraryImport("libc", EntryPoint = "dup2", SetLastError = true)]
-    private static partial int Dup2(int from, int to);
-
-    [LibraryImport("kernel32")]
-    private static partial nint GetStdHandle(int stream);
-
-    [LibraryImport("kernel32", SetLastError = true)]
-    [return: MarshalAs(UnmanagedType.Bool)]
-    private static partial bool SetStdHandle(int stream, nint handle);
 }

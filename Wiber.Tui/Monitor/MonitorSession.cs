@@ -4,6 +4,7 @@ using Terminal.Gui.Drivers;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Processes;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Actions;
@@ -11,7 +12,6 @@ using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Screen;
 using Wiber.Tui.Monitor.Sources;
 using Wiber.Tui.Monitor.State;
-using Wiber.Tui.Terminal;
 
 namespace Wiber.Tui.Monitor;
 

@@ -252,27 +252,38 @@ public sealed class ConsoleTests : IAsyncLifetime
             null,
             Patience);
 
-        Assert.Equal(exitCode, ended);
-        Assert.Contains(told, errors, StringComparison.Ordinal);
+        if (!IsRejectedByRuntime(closing, ended, errors))
+        {
+            Assert.Equal(exitCode, ended);
+            Assert.Contains(told, errors, StringComparison.Ordinal);
+        }
     }
 
-    [UnixFact("needs /bin/sh to close a standard stream")]
-    public async Task A_program_gets_its_whole_payload_if_wiber_has_no_standard_input_and_is_killed()
+    [UnixTheory("needs /bin/sh to close a standard stream")]
+    [InlineData("<&-")]
+    [InlineData("2>&-")]
+    [InlineData("<&- >&-")]
+    public async Task A_program_gets_its_whole_payload_if_wiber_lacks_a_standard_stream_and_is_killed(string closing)
     {
         await SucceedAsync(null, "up");
         await SucceedAsync(new string('x', 300_000), "send", "t");
 
-        (_, string output, _) = await ProgramRun.OfAsync(
+        (int ended, string output, string errors) = await ProgramRun.OfAsync(
             "/bin/sh",
             [
-                "-c", "exec \"$0\" run t --group g --config \"$1\" -- sh -c 'kill -9 $PPID; wc -c' <&-",
+                "-c", $"exec \"$0\" run t --group g --config \"$1\" -- sh -c 'kill -9 $PPID; wc -c >&9' 9>&1 {closing}",
                 ProgramRun.Locate("Wiber.Tui", "wiber"), ConfigPath,
             ],
             null,
             Patience);
 
-        Assert.Equal("300000", output.Trim());
+        Assert.Equal(IsRejectedByRuntime(closing, ended, errors) ? "" : "300000", output.Trim());
     }
+
+    /// <summary>CoreCLR 11 exits before Main if standard input is closed. Only a native WIBER_CONSOLE starts then.</summary>
+    private static bool IsRejectedByRuntime(string closing, int exitCode, string errors) =>
+        closing.Contains("<&-", StringComparison.Ordinal)
+        && (exitCode, errors.Trim()) is (137, "Failed to create CoreCLR, HRESULT: 0x8007FF07");
 
     [Fact]
     public async Task Topics_filters_groups_and_copies_work_from_the_shell()

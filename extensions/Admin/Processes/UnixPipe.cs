@@ -31,7 +31,7 @@ internal static partial class UnixPipe
     }
 
     [LibraryImport("libc", EntryPoint = "dup")]
-    public static partial int Dup(int descriptor);
+    private static partial int Dup(int descriptor);
 
     [LibraryImport("libc", EntryPoint = "poll", SetLastError = true)]
     public static partial int Poll(ref PollRequest request, nuint count, int timeoutMs);

@@ -484,9 +484,10 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
         byte[] input = RandomNumberGenerator.GetBytes(length);
         var start = new ProcessStartInfo(Dotnet, [Steps, $"read-once|{Out}"]);
 
-        using Process program = ProgramStarter.WithInput(() => ProgramStarter.Fill(input), () => Process.Start(start)!);
-        await program.WaitForExitAsync();
+        using SupervisedProcess program = ProgramStarter.Start(start, () => ProgramStarter.Fill(input), usesTerminal: true);
+        using StreamReader error = program.Error;
 
+        Assert.Equal(0, await program.Exit);
         Assert.Equal(input, await File.ReadAllBytesAsync(Out));
     }
 
