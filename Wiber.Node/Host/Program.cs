@@ -5,6 +5,7 @@ using Wiber.Client.Text;
 using Wiber.Node;
 using Wiber.Node.Host;
 
+StandardDescriptor.ReserveClosed();
 MallocArenas.Limit();
 StandardText.UseUnicode();
 OpenFileLimit.Raise();
