@@ -264,6 +264,11 @@ public sealed class MirrorCompletenessTests(MirrorClusters clusters)
         await mirror.CopyGroupsAsync();
         await CopyAsync(clusters.SideA(), clusters.SideB(), PlannedDelivery.WaitingTopic);
 
+        // The delayed message is also a job of the queue, until the queue is deleted.
+        CutoverReport late = await CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [topic]);
+        Assert.Contains("postponed or delayed jobs", Assert.Single(late.Reasons), StringComparison.Ordinal);
+        await A.DeleteGroupAsync($"{topic}-queue");
+
         Assert.Empty((await CutoverCheck.RunAsync(clusters.SideA(), clusters.SideB(), [topic])).Reasons);
         Assert.Equal("tomorrow", await TextsAsync(B, PlannedDelivery.WaitingTopic));
     }

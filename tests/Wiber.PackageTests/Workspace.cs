@@ -42,7 +42,7 @@ internal sealed class Workspace : IDisposable
     /// <summary>Runs a script in a new PowerShell session and returns its output.</summary>
     public Task<string> RunPowerShellAsync(string script) => RunAsync(
         "dotnet",
-        ReadMetadata("PowerShell"),
+        CopyPowerShell(),
         "-NoProfile",
         "-NonInteractive",
         "-Command",
@@ -140,4 +140,20 @@ internal sealed class Workspace : IDisposable
 
     private static string ReadMetadata(string key) =>
         typeof(Workspace).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(each => each.Key == key).Value!;
+
+    /// <summary>Beside a PowerShell that runs inside the repository, the module would find the repository's programs.</summary>
+    private string CopyPowerShell()
+    {
+        string program = ReadMetadata("PowerShell");
+        string source = Path.GetDirectoryName(program)!;
+        if (!Directory.Exists(PathOf(".pwsh")))
+        {
+            foreach (string file in Directory.EnumerateFiles(source, "*", SearchOption.AllDirectories))
+            {
+                Copy(file, ".pwsh", Path.GetRelativePath(source, file));
+            }
+        }
+
+        return PathOf(".pwsh", Path.GetFileName(program));
+    }
 }

@@ -47,7 +47,7 @@ Describe 'A worker' {
     It 'does not join its queue after the initialization <_>' -Tag Isolated -ForEach { throw 'no login' }, { exit 2 }, { Import-Module ./missing.psm1 } {
         $script = $_
         { Register-WiberHandler $name { } -InitializationScript $script } | Should -Throw -ErrorId 'InitializationFailed*'
-        Get-WiberConsumerGroup "$name*" | Should -BeNullOrEmpty
+        (Get-WiberConsumerGroup $name).Generation | Should -Be 0
     }
 
     It 'ends without failing a job if a replacement runspace cannot be initialized' -Tag InProcess {
