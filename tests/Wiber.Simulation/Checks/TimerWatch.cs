@@ -1,4 +1,6 @@
+using Wiber.Node.Background.Recovery;
 using Wiber.Node.Raft;
+using Wiber.Simulation.Cluster;
 
 namespace Wiber.Simulation.Checks;
 
@@ -11,9 +13,17 @@ internal sealed class TimerWatch(string node, int timeoutTicksMax)
 {
     private const int GraceTicks = 2;
 
-    private int _ticks;
+    /// <summary>The recovery job finds a conflict in its next round. The second interval allows for fast ticks and an old status.</summary>
+    private const long ConflictTicksMax = 2 * RecoveryProgress.IntervalMsMax * 1_000L / World.TickUs;
 
-    public void Ticked() => _ticks++;
+    private int _ticks;
+    private int _conflictTicks;
+
+    public void Ticked(RaftCore core)
+    {
+        _ticks++;
+        _conflictTicks += core.Conflict is null ? 0 : 1;
+    }
 
     /// <summary>A message was handled.</summary>
     public void Received(NodeId from, RaftMessage message, Term termBefore, RaftCore core)
@@ -37,8 +47,16 @@ internal sealed class TimerWatch(string node, int timeoutTicksMax)
     }
 
     /// <summary>To be called after every turn.</summary>
-    public void Look(RaftCore core)
+    public void Look(RaftCore core, bool isForked)
     {
+        if (isForked && core.Conflict is not null)
+        {
+            // The core freezes so that both histories remain. The node must leave the cluster instead of campaigning.
+            Check.That(core is { Role: Role.Follower, Leader: null }, $"{node} takes part in Raft although its history conflicts");
+            Check.That(_conflictTicks <= ConflictTicksMax, $"{node} still serves {_conflictTicks} ticks after it found a conflict");
+            return;
+        }
+
         if (core.Role == Role.Leader || !core.Membership.IsVoter(core.Self))
         {
             _ticks = 0;

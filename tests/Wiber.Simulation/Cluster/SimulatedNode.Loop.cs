@@ -95,7 +95,7 @@ internal sealed partial class SimulatedNode
             $"{Name} counts entry {Core.DurableIndex} as durable, but its disk lacks it");
         Check.That(_unconfirmed?.Task is not { IsCompleted: true, Result: not null }, $"{Name} confirms a read without asking its peers");
         _unconfirmed = null;
-        _timerWatch!.Look(Core);
+        _timerWatch!.Look(Core, IsForked);
         _quorumWatch!.Look(Core);
         _commitBefore = Core.CommitIndex;
         _world.Trace.Mix(Core.CurrentTerm.Value << 32 | Core.CommitIndex.Value);
@@ -118,7 +118,7 @@ internal sealed partial class SimulatedNode
             case Ticked:
                 _isTickQueued = false;
                 next.Deliver(_replica!);
-                _timerWatch!.Ticked();
+                _timerWatch!.Ticked(Core);
                 _quorumWatch!.Ticked();
                 (Membership, Leader, _status) = (Core.Membership, Core.Leader, _replica!.Status);
                 break;
