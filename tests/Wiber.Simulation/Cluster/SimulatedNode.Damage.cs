@@ -59,13 +59,13 @@ internal sealed partial class SimulatedNode
         }
     }
 
-    /// <summary>Counts down in steps, so that the time for which the process is paused does not count.</summary>
+    /// <summary>Counts down in steps, so that the time for which the process is paused or waits for its disk does not count.</summary>
     private void ExpectStop(long leftUs)
     {
         const int StepUs = 100_000;
         if (leftUs > 0)
         {
-            After(StepUs, () => ExpectStop(leftUs - StepUs));
+            After(StepUs, () => ExpectStop(IsRecoveryBlocked ? leftUs : leftUs - StepUs));
             return;
         }
 

@@ -20,6 +20,7 @@ internal sealed partial class SimulatedNode
     private OwnedDisk? _owned;
     private FolderRecovery? _recovery;
     private LogIndex _refetchesThrough;
+    private (long FromUs, long UntilUs) _recoveryDiskWait;
 
     public CopyCensus Census { private get; set; } = null!;
 
@@ -37,6 +38,10 @@ internal sealed partial class SimulatedNode
     public bool HasCountedRepair => _disk.Paths.Contains(RepairHistory.Path);
 
     public LogIndex StoredIndex => _brokerStore.Load().Applied.Index;
+
+    /// <summary>Whether the recovery's next step is due, and only the disk delays it.</summary>
+    private bool IsRecoveryBlocked => _recovery is not null
+        && _recoveryDiskWait.FromUs <= _world.Events.NowUs && _world.Events.NowUs < _recoveryDiskWait.UntilUs;
 
     private bool IsRefetching => _disk.Paths.Any(path => path.StartsWith(ReplacedFolder.Name, StringComparison.Ordinal));
 
@@ -80,7 +85,14 @@ internal sealed partial class SimulatedNode
     {
         var ports = new RecoveryPorts(_owned!, AskLogs, () => Config!.Nodes, () => Clock.WallUs / 1_000, NullLogger.Instance);
         _recovery = new FolderRecovery(ports.CreateParts(CreateLogOptions()), StoredIndex, _lifecycle.Unusable);
-        After((_lifecycle.DelayMs * 1_000L) + DiskDelayUs(), StepRecovery);
+        ScheduleRecoveryStep(_lifecycle.DelayMs);
+    }
+
+    private void ScheduleRecoveryStep(int delayMs)
+    {
+        long dueUs = _world.Events.NowUs + (delayMs * 1_000L);
+        _recoveryDiskWait = (dueUs, dueUs + DiskDelayUs());
+        After(_recoveryDiskWait.UntilUs - _world.Events.NowUs, StepRecovery);
     }
 
     /// <summary>The node may report corruption only where the simulator has caused some.</summary>
@@ -122,7 +134,7 @@ internal sealed partial class SimulatedNode
         _lifecycle.Recovered(action, NowMs);
         if (_lifecycle.Phase == NodePhase.Recovering)
         {
-            After((_recovery!.IntervalMs * 1_000L) + DiskDelayUs(), StepRecovery);
+            ScheduleRecoveryStep(_recovery!.IntervalMs);
             return;
         }
 
