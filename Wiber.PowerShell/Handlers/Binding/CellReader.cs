@@ -38,7 +38,16 @@ internal sealed class CellReader(CultureInfo? specified)
             return Array.ConvertAll(items, item => Read(name, item, element));
         }
 
-        type = Nullable.GetUnderlyingType(element ?? type) ?? element ?? type;
+        Type itemType = Nullable.GetUnderlyingType(element ?? type) ?? element ?? type;
+        object? read = ReadItem(name, value, itemType, isInList: element is not null);
+
+        // PowerShell converts a single value to a generic list through its text, which changes a decimal's digits in 7.7.
+        bool isTyped = (CellFormats.IsNumber(itemType) || CellFormats.IsDateOrTime(itemType)) && itemType.IsInstanceOfType(read);
+        return element is not null && isTyped ? new[] { read } : read;
+    }
+
+    private object? ReadItem(string name, object? value, Type type, bool isInList)
+    {
         bool isNumber = CellFormats.IsNumber(type);
         if (value is null || type.IsInstanceOfType(value) || !(isNumber || CellFormats.IsDateOrTime(type)))
         {
@@ -52,7 +61,7 @@ internal sealed class CellReader(CultureInfo? specified)
                 : value;
         }
 
-        if (isNumber && element is not null && Regex.IsMatch(text, "[0-9][, ][0-9]{3}(?![0-9])"))
+        if (isNumber && isInList && Regex.IsMatch(text, "[0-9][, ][0-9]{3}(?![0-9])"))
         {
             throw new MessageFailedException($"{Describe(name, text)} is one number or several; send a list as an array");
         }
@@ -65,9 +74,7 @@ internal sealed class CellReader(CultureInfo? specified)
             return Read(name, LanguagePrimitives.ConvertTo(literal, typeof(decimal), Invariant), type);
         }
 
-        // PowerShell converts a single value to a generic list through its text, which changes a decimal's digits in 7.7.
-        object read = Choose(name, text, type, specified);
-        return element is null ? read : new[] { read };
+        return Choose(name, text, type, specified);
     }
 
     private static object Choose(string name, string text, Type type, CultureInfo? only)
