@@ -447,6 +447,20 @@ public sealed partial class WiberClient
         ApiRequest request = Get(path, TimeSpan.Zero) with { AttemptTimeout = _options.StatusTimeout };
         return AskOneAsync(node, request, WiberJsonContext.Default.PeerMessageList, cancellationToken);
     }
+
+    /// <summary>
+    /// Gets one node's record of its elections, votes, discarded entries and catch-ups. The node keeps its last 1,024 events in memory.
+    /// </summary>
+    /// <param name="node">The base address of the node's client API.</param>
+    /// <param name="after">The <see cref="RaftEventList.Next"/> of the previous response, or 0 for all events.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The node did not respond in time.</exception>
+    public Task<RaftEventList> GetRaftEventsAsync(Uri node, long after = 0, CancellationToken cancellationToken = default)
+    {
+        string path = string.Create(CultureInfo.InvariantCulture, $"/v1/raft-events?after={after}");
+        ApiRequest request = Get(path, TimeSpan.Zero) with { AttemptTimeout = _options.StatusTimeout };
+        return AskOneAsync(node, request, WiberJsonContext.Default.RaftEventList, cancellationToken);
+    }
 }
 
 public sealed partial class WiberClient

@@ -350,6 +350,10 @@ public sealed record NodeStatus
     /// <summary>Gets the milliseconds from the node's first request for votes to <see cref="ElectedAt"/>, or null if that is null.</summary>
     public long? ElectionMs { get; init; }
 
+    /// <summary>The vote, the timer and the terms of the log; null from an older node.</summary>
+    [JsonInclude]
+    internal RaftState? Raft { get; init; }
+
     internal PeerStatus[] ReadPeers() => Peers?.Deserialize(InternalJsonContext.Default.PeerStatusArray) ?? [];
 
     /// <summary>Removes the errors and IDs of jobs, which can quote messages, for readers who may not have the token's rights.</summary>

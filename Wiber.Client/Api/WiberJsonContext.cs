@@ -39,6 +39,7 @@ namespace Wiber.Client.Api;
 [JsonSerializable(typeof(TokenDescription))]
 [JsonSerializable(typeof(TokenList))]
 [JsonSerializable(typeof(PeerMessageList))]
+[JsonSerializable(typeof(RaftEventList))]
 [JsonSerializable(typeof(NodeTime))]
 [JsonSerializable(typeof(NodeTimeStatistics))]
 [JsonSerializable(typeof(GroupJoin))]

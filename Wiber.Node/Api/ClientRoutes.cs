@@ -154,6 +154,7 @@ internal sealed class ClientRoutes(IServiceProvider services, RequestKinds kinds
         routes.MapPost("/v1/time/rewind", ToLeader(WithoutQuery(services.Create<RewindEndpoint>().HandleAsync)));
         routes.MapGet("/v1/time/stats", WithoutQuery(time.HandleStatisticsAsync));
         routes.MapGet("/v1/peer-messages", messages.HandleAsync);
+        routes.MapGet("/v1/raft-events", services.Create<RaftEventsEndpoint>().HandleAsync);
         routes.MapGet("/v1/certificate", WithoutQuery(certificate.HandleGetAsync));
         routes.MapPut("/v1/certificate", WithoutQuery(certificate.HandlePutAsync));
         routes.MapGet("/v1/isolation", WithoutQuery(isolation.HandleShowAsync));

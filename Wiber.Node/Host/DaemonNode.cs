@@ -32,6 +32,7 @@ internal sealed class DaemonNode : IAsyncDisposable
     private readonly PeerClient _client;
     private readonly HttpPeers _peers;
     private readonly ReplicaHost _replica;
+    private readonly RaftEventRecord _raftEvents;
     private readonly JobRunner _jobs;
     private readonly AccessServices _access;
     private readonly NodeRuntime _runtime;
@@ -43,7 +44,8 @@ internal sealed class DaemonNode : IAsyncDisposable
         var clocks = new NodeClocks(_clock, Cluster.Clock.DriftPpmMax);
         var addresses = new NodeAddresses(Cluster, () => parts.Settings.Nodes);
         (_network, _client) = Connect(addresses, clocks.Clock);
-        var roles = new RoleLog(addresses, data.Self, _network.Contacts, logger);
+        _raftEvents = new RaftEventRecord(TimeProvider.System, TimeSpan.FromMilliseconds(3 * Cluster.Raft.ElectionTimeoutMsMax));
+        var roles = new RoleLog(addresses, data.Self, _network.Contacts, _raftEvents, logger);
         _replica = new ReplicaHost(data, _network, roles, logger, parts.OnFatal, parts.Stopping);
         _jobs = new JobRunner(Loop.TryPropose, logger, parts.OnFatal);
         _peers = new HttpPeers(addresses, _network, _client, _clock, logger, _jobs.Stopping);
@@ -180,7 +182,7 @@ internal sealed class DaemonNode : IAsyncDisposable
     {
         services.AddSingleton(_data.Broker).AddSingleton<IReplicaHost>(_replica).AddSingleton(Loop).AddSingleton(_replica.Applier);
         services.AddSingleton(_peers.Addresses).AddSingleton(_network).AddSingleton(_client).AddSingleton(_network.Traffic.Messages);
-        services.AddSingleton(_clock);
+        services.AddSingleton(_clock).AddSingleton(_raftEvents);
         services.AddSingleton(new PeerEndpoint(Cluster.Name, PeerProtocol.Group, _data.Self, _network, Loop, _parts.Logger));
         services.AddSingleton(
             new IdentityEndpoint(Cluster, _data.Self, _peers.Addresses, Loop, _network, _data.State.RestoredTo, _runtime.Health.Health.IsDataMissing));

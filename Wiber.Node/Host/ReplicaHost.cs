@@ -65,6 +65,8 @@ internal sealed class ReplicaHost : IReplicaHost, IAsyncDisposable
 
     public void OnRoleChanged(RoleChange change) => _roles.Write(change);
 
+    public void OnEvent(Client.Api.RaftEvent happened) => _roles.Write(happened);
+
     public void OnHandover(NodeId target, string reason) => _roles.WriteHandover(target, reason);
 
     public void Persist(PersistBatch batch)

@@ -1,10 +1,12 @@
+using Wiber.Client.Api;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Host;
 
 /// <summary>Writes what happens to a node's role and to its group, one line that can be searched for each change.</summary>
-internal sealed class RoleLog(NodeAddresses addresses, NodeId self, PeerContacts contacts, ILogger logger)
+internal sealed class RoleLog(NodeAddresses addresses, NodeId self, PeerContacts contacts, RaftEventRecord record, ILogger logger)
 {
     private Role _role = Role.Follower;
     private Term _term = Term.Zero;
@@ -32,6 +34,23 @@ internal sealed class RoleLog(NodeAddresses addresses, NodeId self, PeerContacts
         }
 
         (_role, _term, _leader) = (change.Role, change.Term, change.Leader);
+    }
+
+    /// <summary>Records an event, and logs it unless it is a repeat or a role change, which has its STATE line.</summary>
+    public void Write(RaftEvent happened)
+    {
+        (string? subject, string separator) = happened.Kind switch
+        {
+            RaftEventKinds.PreVote or RaftEventKinds.Vote => ("VOTE", " | "),
+            RaftEventKinds.Refusal => ("VOTE", ": "),
+            RaftEventKinds.Discard => ("DISCARD", " | "),
+            RaftEventKinds.CatchUp or RaftEventKinds.Snapshot or RaftEventKinds.CaughtUp => ("CATCH-UP", " | "),
+            _ => (null, ""),
+        };
+        if (record.Add(happened) && subject is not null)
+        {
+            logger.LogInformation("[{Node}] {Subject}: {Event}", self, subject, happened.Text + separator + happened.Reason);
+        }
     }
 
     public void WriteMembers(Membership members)

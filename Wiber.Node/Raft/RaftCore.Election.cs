@@ -49,7 +49,7 @@ public sealed partial class RaftCore
 
         Leader = null;
         FailForwardedReads();
-        string reason = $"connection to the leader {peer} lost";
+        string reason = $"lost connection to {peer}";
 
         // The others may notice a moment later and still hold to the leader, so a refusal is no reason to wait for a whole
         // timeout. The pause keeps the order of ranks.
@@ -135,14 +135,9 @@ public sealed partial class RaftCore
 
     private void OnRequestVote(NodeId from, RequestVote request)
     {
-        bool isFree = request.IsPreVote
-            ? request.Term > CurrentTerm || VotedFor == from
-            : VotedFor is null || VotedFor == from;
-        bool isGranted = isFree
-            && (request.IsLeaderTransfer || !HasLeaderLease())
-            && MayVoteFor(new LogEnd(request.LastLogTerm, request.LastLogIndex), request.Term)
-            && (IsUpToDate(request) || Has(RaftDefects.VotesForShortLogs));
-
+        string? refusal = FindRefusal(from, request);
+        bool isGranted = refusal is null;
+        NoteVote(from, request, refusal);
         if (request.IsPreVote)
         {
             Send(from, new RequestVoteReply(isGranted ? request.Term : CurrentTerm, isGranted, true));
@@ -176,6 +171,32 @@ public sealed partial class RaftCore
         }
 
         Send(from, new RequestVoteReply(CurrentTerm, isGranted, false));
+    }
+
+    /// <summary>Returns why this node does not vote for a candidate, or null if it does.</summary>
+    private string? FindRefusal(NodeId from, RequestVote request)
+    {
+        bool isFree = request.IsPreVote
+            ? request.Term > CurrentTerm || VotedFor == from
+            : VotedFor is null || VotedFor == from;
+        if (!isFree)
+        {
+            return VotedFor is { } voted ? $"it voted for {voted} in term {CurrentTerm}" : $"it is already in term {CurrentTerm}";
+        }
+
+        if (!request.IsLeaderTransfer && HasLeaderLease())
+        {
+            return DescribeLease();
+        }
+
+        if (!IsUpToDate(request) && !Has(RaftDefects.VotesForShortLogs))
+        {
+            return $"the log of {from} is behind";
+        }
+
+        return MayVoteFor(new LogEnd(request.LastLogTerm, request.LastLogIndex), request.Term)
+            ? null
+            : $"it cannot rule out that {from} lacks a committed entry, or that it has voted in term {request.Term}";
     }
 
     /// <summary>Whether the candidate's log is at least as complete as this node's (Raft §5.4.1).</summary>
@@ -232,7 +253,7 @@ public sealed partial class RaftCore
         _uncommittedBytes = 0;
         _followers = [];
         UpdateFollowers();
-        NoteRole($"won the election with {CountVoters(_granted)} of {Membership.Voters.Count} votes");
+        NoteRole($"elected by {string.Join(", ", Membership.Voters.Where(_granted.Contains))}");
 
         // Entries of earlier terms are committed only through one of the leader's own term (Raft §5.4.2, figure 8). The first
         // leader ever puts the membership that it was founded with into the log.
@@ -248,11 +269,20 @@ public sealed partial class RaftCore
         ResetElectionTimer();
         if (Leader is not null)
         {
-            BecomeFollower(CurrentTerm, null, "no heartbeat from a leader");
+            BecomeFollower(CurrentTerm, null, DescribeTimeout());
         }
 
         FailForwardedReads();
     }
+
+    private string DescribeTimeout() => (Leader, Role) switch
+    {
+        ({ } leader, _) => $"no heartbeat from {leader}",
+        (_, Role.Follower) => "no leader is known",
+        _ => "no majority voted",
+    };
+
+    private string DescribeLease() => Role == Role.Leader ? "it is the leader" : $"it still hears {Leader}";
 
     /// <summary>This node heard from a leader so recently that no majority can want another one.</summary>
     private bool HasLeaderLease() =>

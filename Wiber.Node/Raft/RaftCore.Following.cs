@@ -20,6 +20,7 @@ public sealed partial class RaftCore
         if (request.PreviousIndex >= CommitIndex && ownTerm != request.PreviousTerm)
         {
             NoteRejected(request);
+            _mayLag = true;
             (LogIndex hintIndex, Term hintTerm) = _log.FindAgreement(request.PreviousIndex, request.PreviousTerm);
             Send(
                 from,
@@ -49,6 +50,10 @@ public sealed partial class RaftCore
         LogIndex verified = request.PreviousIndex + (ulong)request.Entries.Count;
         CommitIndex = LogIndex.Max(CommitIndex, LogIndex.Min(
             request.CommitIndex, Has(RaftDefects.CommitsUnverified) ? _log.LastIndex : verified));
+        if (_mayLag)
+        {
+            NoteCatchUp(request, verified);
+        }
 
         // The leader must also present the committed entries of earlier terms, or a conflict among them would go unnoticed.
         LogIndex match = LogIndex.Max(verified, _log.TermAt(CommitIndex) == CurrentTerm ? CommitIndex : _log.PreviousIndex);

@@ -17,6 +17,8 @@ public sealed partial class RaftCore
     /// <summary>On a leader, the bytes of the entries that it has appended and that cannot be applied yet.</summary>
     public long UncommittedBytes => _uncommittedBytes;
 
+    private int QuorumCheckTicks => _options.QuorumCheckTicks ?? _options.ElectionTimeoutTicksMin;
+
     /// <summary>What the leader knows of its followers; empty elsewhere. For status only.</summary>
     public IEnumerable<FollowerStatus> Followers => _followers.Select(each =>
         new FollowerStatus(each.Id, each.Match, each.IsRecentlyActive, each.Transfer?.Offset, each.Transfer?.TotalBytes)
@@ -149,7 +151,7 @@ public sealed partial class RaftCore
         DemoteReverted();
         TickJoiners();
         TickSnapshots();
-        if (++_ticksSinceQuorumCheck >= _options.ElectionTimeoutTicksMin)
+        if (++_ticksSinceQuorumCheck >= QuorumCheckTicks)
         {
             _ticksSinceQuorumCheck = 0;
             _isFirstPeriod = false;
@@ -157,7 +159,7 @@ public sealed partial class RaftCore
             Array.ForEach(_followers, follower => follower.EndPeriod());
             if (!hasQuorum && !Has(RaftDefects.NoCheckQuorum))
             {
-                Resign("lost contact with the majority");
+                Resign("no majority responds");
                 return;
             }
         }
@@ -193,7 +195,7 @@ public sealed partial class RaftCore
 
         return IsTransferring || _leaderTick + _options.HeartbeatTicks - _transitTick >= _options.TransitTicksMax
             ? 1
-            : Math.Min(_options.HeartbeatTicks - _ticksSinceHeartbeat, _options.ElectionTimeoutTicksMin - _ticksSinceQuorumCheck);
+            : Math.Min(_options.HeartbeatTicks - _ticksSinceHeartbeat, QuorumCheckTicks - _ticksSinceQuorumCheck);
     }
 
     private void SendHeartbeats()

@@ -69,6 +69,7 @@ public sealed partial class RaftCore
             Reconnects = _reconnects.ToArray(),
             Reads = _confirmedReads.ToArray(),
             RoleChanges = _roleChanges.ToArray(),
+            Events = _events.ToArray(),
             Membership = _isMembershipChanged ? Membership : null,
             ApplicableIndex = ApplicableIndex,
         };
@@ -81,6 +82,7 @@ public sealed partial class RaftCore
         _reconnects.Clear();
         _confirmedReads.Clear();
         _roleChanges.Clear();
+        _events.Clear();
         _truncateFrom = null;
         _reset = null;
         _isMembershipChanged = false;
@@ -150,6 +152,7 @@ public sealed partial class RaftCore
     private void TruncateLog(LogIndex from, uint checksumBefore)
     {
         Invariant.Require(from > CommitIndex, "a committed entry would be removed");
+        NoteDiscard(from);
         _log.TruncateFrom(from, checksumBefore);
         bool isOnDisk = _unwritten.Count == 0 ? _reset is null : from < _unwritten[0].Index;
         if (isOnDisk)
@@ -177,6 +180,11 @@ public sealed partial class RaftCore
     private void ResetLog(LogReset reset)
     {
         Invariant.Require(reset.Link.Index > CommitIndex, "a committed entry would be removed");
+        if (HasDivergentSuffix)
+        {
+            NoteDiscard(CommitIndex.Next);
+        }
+
         _log.Reset(reset.Link);
         _memberships.Reset(reset.Membership);
         _reset = reset;

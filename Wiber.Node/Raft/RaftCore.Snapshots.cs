@@ -173,6 +173,7 @@ public sealed partial class RaftCore
             return;
         }
 
+        NoteSnapshot(chunk);
         LogIndex stateIndexMin = LogIndex.Max(PreviousIndex, SupersededIndex);
         if (hasLog && chunk.StateIndex < stateIndexMin)
         {

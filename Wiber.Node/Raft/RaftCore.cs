@@ -86,7 +86,7 @@ public sealed partial class RaftCore
 
         if (MayCampaign)
         {
-            StartPreVote("no heartbeat from a leader");
+            StartPreVote(DescribeTimeout());
         }
         else
         {
@@ -219,6 +219,7 @@ public sealed partial class RaftCore
             case RequestVote { IsLeaderTransfer: false } request when HasLeaderLease():
                 // A node that cannot hear the leader must not unseat it while a majority can (thesis §4.2.3).
                 _unanswered = request.IsPreVote ? (from, request) : _unanswered;
+                NoteVote(from, request, DescribeLease());
                 return false;
             case RequestVote { IsPreVote: true } request:
                 OnRequestVote(from, request);
@@ -249,6 +250,7 @@ public sealed partial class RaftCore
                 Send(from, new InstallSnapshotReply(CurrentTerm, request.Chunk.SnapshotId, 0, LogIndex.Zero));
                 break;
             case RequestVote request:
+                NoteVote(from, request, $"it is already in term {CurrentTerm}");
                 Send(from, new RequestVoteReply(CurrentTerm, false, request.IsPreVote));
                 break;
         }
@@ -301,6 +303,4 @@ public sealed partial class RaftCore
     private static bool IsFromLeader(RaftMessage message) => message is AppendEntries or InstallSnapshot or Arriving or Heartbeat;
 
     private bool Has(RaftDefects defect) => (_options.Defects & defect) != 0;
-
-    private void NoteRole(string reason) => _roleChanges.Add(new RoleChange(Role, CurrentTerm, Leader, reason));
 }

@@ -7,6 +7,8 @@ namespace Wiber.Node.Raft;
 /// </summary>
 internal sealed class RaftLog
 {
+    private const int LatestTermsMax = 32;
+
     private readonly long _tailBytesMax;
     private readonly List<TermStart> _terms;
     private EntryTail _tail;
@@ -34,6 +36,9 @@ internal sealed class RaftLog
     public LogIndex LastIndex => _tail.Next.Previous;
 
     public Term LastTerm => _terms.Count == 0 ? Previous.Term : _terms[^1].Term;
+
+    /// <summary>The last terms of the log, with their first entries.</summary>
+    public TermStart[] LatestTerms => [.. _terms.TakeLast(LatestTermsMax)];
 
     /// <summary>The header checksum of the last entry; the next one is chained to it.</summary>
     public uint LastChecksum { get; private set; }

@@ -18,6 +18,9 @@ public sealed record RaftOptions
 
     public required int HeartbeatTicks { get; init; }
 
+    /// <summary>The period of check-quorum, if it is not the minimum election timeout. No guarantee depends on it.</summary>
+    public int? QuorumCheckTicks { get; init; }
+
     /// <summary>Source of election timeouts, given from outside so that a simulation can repeat itself.</summary>
     public required Random Random { get; init; }
 

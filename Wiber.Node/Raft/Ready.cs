@@ -1,3 +1,5 @@
+using Wiber.Client.Api;
+
 namespace Wiber.Node.Raft;
 
 /// <summary>
@@ -41,6 +43,9 @@ public sealed class Ready
     public required IReadOnlyList<ConfirmedRead> Reads { get; init; }
 
     public required IReadOnlyList<RoleChange> RoleChanges { get; init; }
+
+    /// <summary>The steps of this round that people may ask about, still without a time.</summary>
+    public required IReadOnlyList<RaftEvent> Events { get; init; }
 
     /// <summary>Entries up to here are committed and on this node's disk: they may be applied.</summary>
     public required LogIndex ApplicableIndex { get; init; }

@@ -22,6 +22,9 @@ internal interface IReplicaHost : IReplicaOutput
 
     public void OnRoleChanged(RoleChange change);
 
+    /// <inheritdoc cref="ReplicaOptions.OnEvent"/>
+    public void OnEvent(Client.Api.RaftEvent happened);
+
     /// <inheritdoc cref="ReplicaOptions.OnHandover"/>
     public void OnHandover(NodeId target, string reason);
 }

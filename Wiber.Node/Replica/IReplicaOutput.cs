@@ -55,6 +55,15 @@ internal sealed record ReplicaStatus(
     /// <summary>Whom this node voted for in its term; nobody, if nothing is given.</summary>
     public NodeId? VotedFor { get; init; }
 
+    /// <inheritdoc cref="RaftCore.Timer"/>
+    public (int Ticks, int TimeoutTicks) Timer { get; init; }
+
+    /// <inheritdoc cref="RaftCore.LatestTerms"/>
+    public IReadOnlyList<TermStart> LatestTerms { get; init; } = [];
+
+    /// <inheritdoc cref="RaftCore.CatchUpSource"/>
+    public string? CatchUpSource { get; init; }
+
     /// <summary><see cref="LastIndex"/> with its term.</summary>
     public LogEnd End { get; init; }
 
@@ -186,4 +195,7 @@ internal sealed record ReplicaOptions
 
     /// <summary>Called with the follower and the reason when an unhealthy leader offers its leadership.</summary>
     public Action<NodeId, string> OnHandover { get; init; } = (_, _) => { };
+
+    /// <summary>Called for each of <see cref="Ready.Events"/>.</summary>
+    public Action<Client.Api.RaftEvent> OnEvent { get; init; } = _ => { };
 }

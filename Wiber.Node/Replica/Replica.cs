@@ -83,6 +83,9 @@ internal sealed partial class Replica
         CatchUpIndex = _catchUp.Index,
         KnowsCommitIndex = _catchUp.IsKnown,
         VotedFor = _core.VotedFor,
+        Timer = _core.Timer,
+        LatestTerms = _core.LatestTerms,
+        CatchUpSource = _core.CatchUpSource,
         End = _core.EndAt(_core.LastIndex),
         DurableEnd = _core.EndAt(_core.DurableIndex),
         ApplicableEnd = _core.EndAt(_core.ApplicableIndex),
@@ -274,6 +277,11 @@ internal sealed partial class Replica
         foreach (RoleChange change in ready.RoleChanges)
         {
             OnRoleChange(change);
+        }
+
+        for (int i = 0; i < ready.Events.Count; i++)
+        {
+            _options.OnEvent(ready.Events[i]);
         }
 
         if (ready.PersistSequence != 0)

@@ -14,6 +14,9 @@ namespace Wiber.Node.Replica;
 /// </remarks>
 internal sealed class ReplicaLoop : IAsyncDisposable
 {
+    /// <summary>The length of the core's tick in a daemon.</summary>
+    public const int TickMs = 10;
+
     /// <summary>The limit of each queue. Beyond it, proposals are rejected and peer connections block.</summary>
     public const int EventsMax = 16_384;
 

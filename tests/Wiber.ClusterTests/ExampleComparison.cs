@@ -17,15 +17,19 @@ internal static class ExampleComparison
         "joinedAt", "uptimeMs", "commitLatency", "recordingSince", "offsetUs", "driftPpm", "lastSync", "syncAttempts", "successfulSyncs", "successRate", "offsets",
         "bytes", "address", "since", "receiveTimeUs", "sendTimeUs", "time", "wallTime", "source", "reign", "predictedOffsetUs",
         "version", "storage", "liveBytes", "diskBytes", "reclaimableBytes", "lease", "topicNumber", "history",
-        "receivedBytesPerSecond", "logWriteMs", "deliverAt", "electedAt", "electionMs",
+        "receivedBytesPerSecond", "logWriteMs", "deliverAt", "electedAt", "electionMs", "raft",
     ];
+
+    /// <summary>Lists that grow with each election. Only their first elements are compared.</summary>
+    private static readonly HashSet<string> Growing = ["$.raft.terms", "$.events"];
 
     /// <summary>What is different; nothing if the answer is as shown.</summary>
     public static IEnumerable<string> FindDifferences(CurlExample example, string answer)
     {
         if (example.IsJson)
         {
-            return Compare(Parse(example.Answer), Parse(answer), "$", isFixed: true);
+            bool isFixed = !example.Command.Contains("/v1/raft-events", StringComparison.Ordinal);
+            return Compare(Parse(example.Answer), Parse(answer), "$", isFixed);
         }
 
         string[] shown = SplitLines(example.Answer);
@@ -71,6 +75,8 @@ internal static class ExampleComparison
                     ? names.SelectMany(name => Compare(
                         shown.GetProperty(name), got.GetProperty(name), $"{path}.{name}", isFixed && !Volatile.Contains(name)))
                     : [$"{path} has {string.Join(", ", found)} instead of {string.Join(", ", names)}"];
+            case JsonValueKind.Array when Growing.Contains(path) && got.GetArrayLength() > 0:
+                return Compare(shown[0], got[0], $"{path}[0]", isFixed);
             case JsonValueKind.Array:
                 return shown.GetArrayLength() == got.GetArrayLength()
                     ? Enumerable.Range(0, shown.GetArrayLength())

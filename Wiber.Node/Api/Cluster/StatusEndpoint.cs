@@ -22,7 +22,7 @@ internal sealed class StatusEndpoint(
     NodeId self, ClusterConfig clusterConfig, MessageBroker broker, ReplicaLoop loop, Leadership leadership,
     NodeAddresses addresses, PeerNetwork network, ClockSynchronizer clocks, NodeSecurity security, UsageMeter usageMeter,
     RetiredPeers retiredPeers, NodeHealth health, JobRunner jobs, InjectedFaults faults, StorageStatusReader storageStatus,
-    WorkStatusReader workStatus)
+    WorkStatusReader workStatus, RaftEventRecord raftEvents)
 {
     private readonly long _started = Stopwatch.GetTimestamp();
 
@@ -75,6 +75,14 @@ internal sealed class StatusEndpoint(
             UptimeMs = (long)Stopwatch.GetElapsedTime(_started).TotalMilliseconds,
             ElectedAt = election?.Time,
             ElectionMs = (long?)election?.Duration.TotalMilliseconds,
+            Raft = new RaftState(
+                status.Role == Role.PreCandidate,
+                status.VotedFor?.Value,
+                [.. status.LatestTerms.Select(start => new LogTerm((long)start.Term.Value, (long)start.FirstIndex.Value))],
+                status.Timer.Ticks * ReplicaLoop.TickMs,
+                status.Timer.TimeoutTicks * ReplicaLoop.TickMs,
+                status.CatchUpSource,
+                raftEvents.LastSequence),
         };
     }
 

@@ -32,6 +32,7 @@ internal static class AccessRules
             "GET /v1/time",
             "GET /v1/time/stats",
             "GET /v1/peer-messages",
+            "GET /v1/raft-events",
             "GET /v1/certificate",
             "GET /v1/isolation",
             "GET /status",

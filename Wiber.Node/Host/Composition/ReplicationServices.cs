@@ -12,7 +12,7 @@ namespace Wiber.Node.Host.Composition;
 /// <summary>The Raft core and its replica, bootstrap and retirement, and the cluster version.</summary>
 internal sealed class ReplicationServices
 {
-    public const int TickMs = 10;
+    public const int TickMs = ReplicaLoop.TickMs;
 
     private const int ProposalTimeoutMs = 5_000;
     private const int HandoverMsMin = 2_000;
@@ -67,6 +67,7 @@ internal sealed class ReplicationServices
         IsDiverged = () => digests.IsDiverged,
         IsDisputed = () => digests.IsDisputed,
         OnHandover = env.Replica.OnHandover,
+        OnEvent = env.Replica.OnEvent,
     };
 
     private void AddBootstrap(NodeEnvironment env, NodeHealth health)

@@ -344,6 +344,10 @@ internal sealed partial class SimulatedNode
         _data?.Snapshots.Dispose();
     }
 
+    void IReplicaHost.OnEvent(Wiber.Client.Api.RaftEvent happened)
+    {
+    }
+
     void IReplicaHost.OnRoleChanged(RoleChange change)
     {
         _timerWatch!.Changed(change);

@@ -36,7 +36,7 @@ public sealed partial class TeamIsolationTests(TwoTeamsNode node) : IClassFixtur
         "GET /v1/time/stats", "GET /v1/peer-messages", "GET /v1/isolation", "GET /v1/ordering", "GET /heartbeat", "GET /time",
         "GET /clock", "GET /time/stats", "GET /ordering/status", "POST /time/correct", "POST /request_vote",
         "POST /append_entries", "POST /v1/topics", "POST /v1/batches", "GET /v1/publish", "GET /v1/certificate",
-        "GET /v1/token", "DELETE /v1/transactions/{number}", "POST /v1/wait", "GET /v1/jobs", "GET /v1/jobs/causes",
+        "GET /v1/raft-events", "GET /v1/token", "DELETE /v1/transactions/{number}", "POST /v1/wait", "GET /v1/jobs", "GET /v1/jobs/causes",
         "GET /v1/jobs/search", "GET /v1/queue-history",
         "PUT /v1/schedules/{schedule}", "DELETE /v1/schedules/{schedule}", "POST /v1/schedules/{schedule}/pause",
         "POST /v1/schedules/{schedule}/resume", "POST /v1/schedules/{schedule}/run",
