@@ -17,11 +17,12 @@ internal static class RootHelp
         Examples:
           wiber demo                            kill a leader, and lose no message
           wiber init && wiber up                start three nodes on this machine
+          wiber send chat hello                 publish a message
+          wiber receive chat --follow           print messages as they arrive
+          wiber kill n1 && wiber monitor        crash a node, and watch the others
           wiber queue create mail               declare a queue
           wiber queue run mail -- ./send-mail   run a program for each of its jobs
           wiber queue start mail hello --wait   start a job, and print its output
-          wiber send chat hello                 publish a message
-          wiber receive chat --follow           print messages as they arrive
         """;
 
     private const string Notes = """
@@ -32,9 +33,10 @@ internal static class RootHelp
 
     private static readonly (string Section, string[] Commands)[] First =
     [
-        ("Cluster", ["demo", "init", "up", "status", "monitor", "doctor", "down"]),
-        ("Jobs", ["queue", "jobs", "schedule", "worker"]),
+        ("Cluster", ["demo", "init", "up", "status", "down"]),
         ("Messages", ["send", "receive", "topics", "groups"]),
+        ("Faults and monitoring", ["kill", "start", "cut", "heal", "monitor", "doctor"]),
+        ("Jobs", ["queue", "jobs", "schedule", "worker"]),
         ("Servers", ["setup", "install", "backup"]),
     ];
 

@@ -130,7 +130,7 @@ internal static class WiberCommandLine
 
     internal static RootCommand Create(CommandStreams streams, WiberClientOptions? clientDefaults = null)
     {
-        var root = new RootCommand("Run a replicated cluster of job queues, schedules and message topics.");
+        var root = new RootCommand("Start, break and watch a replicated cluster for messages and jobs.");
         var options = new GlobalOptions();
         options.AddTo(root);
         var all = new Option<bool>("--all") { Description = "With --help, list all commands and options." };

@@ -53,8 +53,8 @@ Describe 'The cmdlet calls of the manual' {
 
 # Each block starts its own cluster. The programs under test are already built, and the monitor needs a terminal.
 Describe 'The README' -Tag NotOnWine {
-    It 'has a PowerShell block that runs' {
-        (Get-GuideBlock ../../README.md)[0] -replace '(?m)^(\./build\.ps1|Show-WiberMonitor)\b.*' |
+    It 'has PowerShell blocks for messages and jobs that run' {
+        (Get-GuideBlock ../../README.md)[0, 2] -replace '(?m)^(\./build\.ps1|Show-WiberMonitor)\b.*' |
             Set-Content "$TestDrive/Readme.ps1"
         $output = Invoke-PowerShell -NonInteractive @"
             Import-Module '$(Get-ModulePath)'
