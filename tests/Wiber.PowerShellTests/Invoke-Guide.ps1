@@ -29,7 +29,7 @@ $pages = @{
     outbox          = @{ Blocks = 'Manual.Tests.ps1' }
     payloads        = @{ Setup = { [IO.File]::WriteAllBytes("$PWD/scan.pdf", [byte[]]::new(5MB)) } }
     powershell      = @{
-        Fill  = @{ NAME = 'Get-WiberNode'; '10.0.0.1' = '127.0.0.1'; PSScriptRoot = 'PWD' }
+        Fill  = @{ NAME = 'Get-WiberNode'; 'a.example.org' = '127.0.0.1'; PSScriptRoot = 'PWD' }
         Setup = {
             Add-Csv; Add-DeadJob orders checks; New-WiberQueue staff
             'a', 'logs' | ForEach-Object { Send-WiberMessage $_ tea }
@@ -133,7 +133,13 @@ $rules = [ordered]@{
     '^security: wiber token create me '                       = { Enable-Token $code }
     '^security: mv new-ca'                                    = { Stop-Cluster; Start-Cluster; Invoke-Step }
     '^security: export '                                      = { Invoke-Step "$code; wiber token list | grep rescue" }
-    '^powershell: Connect-WiberCluster -'                     = { Invoke-Step; Start-Cluster }
+    '^powershell: \$env:WIBER_CA = '                          = {
+        Get-WiberHandler | Unregister-WiberHandler
+        Enable-Tls; Enable-Token; New-WiberToken shop -Role Write -OutFile shop.token; Invoke-Step
+    }
+    '^powershell: Send-WiberMessage shop\.orders '            = {
+        try { Invoke-Step } finally { $env:WIBER_CA = $env:WIBER_TOKEN_FILE = $null; Start-Cluster }
+    }
     '^powershell: .*robocopy '                                = { Assert-CopyJob 7 Done; Assert-CopyJob 8 Dead }
     '^powershell: Start-WiberCluster -N'                      = { Use-OtherFolder { Invoke-Step } }
     '^powershell: .*other\.toml'                              = { Copy-Item cluster.toml other.toml; Invoke-Step; Start-Cluster }
