@@ -18,7 +18,7 @@ public sealed partial class DocumentedCurlTests(ITestOutputHelper output)
     private static readonly string[] Pages =
     [
         "../samples/curl.md",
-        "reference/messages.md", "reference/group-api.md", "reference/administration.md", "reference/queue-api.md",
+        "reference/messages.md", "reference/queue-api.md",
         "guides/http.md", "guides/delays.md",
     ];
 

@@ -27,7 +27,6 @@ $pages = @{
     observability   = @{ Nodes = 3; Setup = { Enable-Token } }
     operations      = @{ Blocks = 'Wiber.GuestTests'; Nodes = 3; Fill = @{ NAME = 'render' }; Setup = { Add-DeadJob videos render } }
     outbox          = @{ Blocks = 'Manual.Tests.ps1' }
-    payloads        = @{ Setup = { [IO.File]::WriteAllBytes("$PWD/scan.pdf", [byte[]]::new(5MB)) } }
     powershell      = @{
         Fill  = @{ NAME = 'Get-WiberNode'; 'a.example.org' = '127.0.0.1'; PSScriptRoot = 'PWD' }
         Setup = {
@@ -73,6 +72,7 @@ $rules = [ordered]@{
     '^services: curl '                                        = 'needs the running sample'
     '^observability: .*(WIBER_WEBHOOK|doctor --(watch|test))' = 'needs a chat or mail server; DoctorWatchTests has local receivers'
     '^recovery: wiber (bundle|restore$)'                      = 'belongs to a procedure of RecoveryGuideTests'
+    '^upgrades: Get-WiberMessage QUEUE'                       = 'needs the dead letters of release 0.7.0'
     ': wiber node accept-loss ID'                             = 'needs a node that has lost data'
     ': wiber reclaim --accept-loss '                          = 'needs a block that is corrupt on every node'
     ': wiber transactions abort '                             = 'needs a Kafka producer with an open transaction'
@@ -119,6 +119,7 @@ $rules = [ordered]@{
     ' -ManualCommit '                                         = { Send-WiberMessage (-split ($code -split 'Receive-WiberMessage')[1])[0] tea; Invoke-Step }
     ': wiber topics create wiber.replies'                     = { Remove-WiberTopic wiber.replies; Invoke-Step }
     '^(gateway: wiber cert|production: wiber bundle)'         = { Enable-Tls; Invoke-Step }
+    '^job-recipes: \$copy = '                                 = { [IO.File]::WriteAllBytes("$PWD/scan.pdf", [byte[]]::new(5MB)); . Invoke-Step }
     '^job-recipes: Get-WiberQueue cleanup'                    = {
         $null = New-WiberQueue cleanup.other; $null = Register-WiberHandler cleanup.other { ./Clear-Logs.ps1 }; Invoke-Step
     }

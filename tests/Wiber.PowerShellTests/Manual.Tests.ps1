@@ -188,7 +188,7 @@ Describe 'The recipe for a schema change' {
 Describe 'The job recipes' -Tag NotOnWine {
     BeforeAll {
         $ErrorActionPreference = 'Stop'
-        $null, $serverScript, $startEverywhere, $legacy, $holidays = Get-GuideBlock job-recipes.md
+        $null, $serverScript, $startEverywhere, $legacy, $holidays, $null = Get-GuideBlock job-recipes.md
         Push-Location $TestDrive
     }
 
