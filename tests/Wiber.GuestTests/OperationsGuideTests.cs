@@ -46,7 +46,7 @@ public sealed class OperationsGuideTests(Guests guests, ITestOutputHelper output
             await cluster.InstallArchiveAsync(host, next);
         }
 
-        string[] lines = Guide.Upgrades.Lines("Upgrades", 2);
+        string[] lines = Guide.Upgrades.Lines("Node by node", 2);
         Assert.Contains(next, await cluster.RunOnAsync("a", lines[0]), StringComparison.Ordinal);
         Assert.Equal([next, old, old], await cluster.ReadStatusAsync(".version"));
 
