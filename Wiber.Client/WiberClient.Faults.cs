@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
 using Wiber.Client.Transport;
 
@@ -39,10 +40,16 @@ public sealed partial class WiberClient
         return InjectAsync(node, HttpMethod.Put, "/v1/skew", body, cancellationToken);
     }
 
-    private Task<NodeIsolation> InjectAsync(
-        Uri node, HttpMethod method, string path, ReadOnlyMemory<byte> body, CancellationToken cancellationToken)
+    /// <summary>Sends a request about faults to one node, without failover.</summary>
+    internal Task<T> InjectAsync<T>(
+        Uri node, HttpMethod method, string path, ReadOnlyMemory<byte> body, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+        where T : class
     {
-        ApiRequest request = Change(method, path, body) with { AttemptTimeout = CommandTimeout };
-        return AskOneAsync(node, request, WiberJsonContext.Default.NodeIsolation, cancellationToken);
+        ApiRequest request = method == HttpMethod.Get ? Get(path, TimeSpan.Zero) : Change(method, path, body);
+        return AskOneAsync(node, request with { AttemptTimeout = CommandTimeout }, type, cancellationToken);
     }
+
+    private Task<NodeIsolation> InjectAsync(
+        Uri node, HttpMethod method, string path, ReadOnlyMemory<byte> body, CancellationToken cancellationToken) =>
+        InjectAsync(node, method, path, body, WiberJsonContext.Default.NodeIsolation, cancellationToken);
 }

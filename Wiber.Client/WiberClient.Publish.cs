@@ -57,6 +57,7 @@ public sealed partial class WiberClient
             return [await PublishCoreAsync(topic, only, acks, partition, queue, cancellationToken).ConfigureAwait(false)];
         }
 
+        string? hint = messages is SplittableMessages and [{ FirstTry: null }, _, ..] ? PublishHint.Splittable : null;
         messages = await CorrectAsync(messages, cancellationToken).ConfigureAwait(false);
         MessageBatchWriter batch = TakeBatchWriter();
         bool isEncoded = _options.Kafka is null
@@ -72,6 +73,7 @@ public sealed partial class WiberClient
             identity => ToMessages(topic, acks, queue, identity, body, expectedOffset) with
             {
                 JsonBody = isEncoded && queue is not null ? ToJson : null,
+                Hint = hint,
             },
             answer => ReadAnswers(answer.Answer, topic, messages, isEncoded ? body : null),
             cancellationToken).ConfigureAwait(false);

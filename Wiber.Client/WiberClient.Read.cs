@@ -89,6 +89,7 @@ public sealed partial class WiberClient
             + (page.SentBack is null ? "" : $";sent-back={page.SentBack}");
         Dictionary<string, string> accept = parameters.Length == 0 ? EncodedMessages : AcceptEncoded(parameters);
         accept = page.EndsAtStableOffset ? new(accept) { [ReadBarrier.StableHeader] = "true" } : accept;
+        accept = page.Group is { } group ? new(accept) { [WiberHeaders.Group] = Uri.EscapeDataString(group) } : accept;
         string limitPart = start.IsLast
             ? ""
             : string.Create(CultureInfo.InvariantCulture, $"&limit={limit}&waitMs={(long)waiting.TotalMilliseconds}");

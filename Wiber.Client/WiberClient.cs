@@ -21,6 +21,8 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
     /// <summary>The environment variable that specifies the CA certificate for a client created from addresses.</summary>
     public const string AuthorityVariable = "WIBER_CA";
 
+    private const string DiscoveryVariable = "WIBER_DISCOVERY";
+
     /// <summary>
     /// Publishes that are sent at once, each over a connection of its own, and reads likewise; others wait. 5,000 publishes at once
     /// are through no sooner with more of them.
@@ -87,7 +89,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         IEnumerable<Uri> seeds = config is { View: not null, Addresses: { } addresses } ? addresses.Select(NodeAddress.Normalize) : _nodes;
         var links = new LinkTable(seeds, config?.View, config?.RequiredCluster ?? ClusterAddresses.FindRequiredCluster(seeds))
         {
-            UsesSeedsOnly = proxy is not null,
+            UsesSeedsOnly = proxy is not null || !UsesDiscovery(_options),
             IsFromFile = config is { Addresses: null },
         };
         _guard = config is null ? null : new ClusterGuard(config, tls, _options.ConnectTimeout / 2, _options.Time);
@@ -158,6 +160,14 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         _window.Dispose();
         _measuring.Dispose();
     }
+
+    private static bool UsesDiscovery(WiberClientOptions options) =>
+        options.Discovery ?? Environment.GetEnvironmentVariable(DiscoveryVariable)?.Trim().ToLowerInvariant() switch
+        {
+            null or "" or "true" => true,
+            "false" => false,
+            var other => throw new ClusterConfigException(DiscoveryVariable, null, null, $"specify true or false, not \"{other}\""),
+        };
 
     private static SslClientAuthenticationOptions? TrustOf(ClusterConfig config, WiberClientOptions? options) =>
         config.Addresses is null ? TrustedAuthority.ClientOptionsOf(config) : TrustOf(options);
@@ -302,6 +312,12 @@ public sealed record WiberClientOptions
     /// With a proxy, <see cref="StatusTimeout"/> is at least 4 seconds.
     /// </summary>
     public string? Proxy { get; init; }
+
+    /// <summary>
+    /// Gets a value indicating whether the client also connects to the addresses that nodes advertise. With false, it stays on those
+    /// that it was given, such as a fault proxy's. If null, the client uses WIBER_DISCOVERY, or else true.
+    /// </summary>
+    public bool? Discovery { get; init; }
 
     /// <summary>
     /// The Kafka cluster that who answers speaks for, and which takes messages encoded and not in JSON; null for Wiber's nodes.

@@ -12,8 +12,11 @@
     FormatsToProcess     = @('Wiber.Format.ps1xml')
     TypesToProcess       = @('Wiber.Types.ps1xml')
     CmdletsToExport      = @(
+        'Add-WiberFault'
         'Add-WiberNode'
+        'Assert-WiberDelivery'
         'Backup-WiberCluster'
+        'Clear-WiberFault'
         'Clear-WiberUsage'
         'Complete-WiberMessage'
         'Connect-WiberCluster'

@@ -221,6 +221,11 @@ public sealed record NodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long ClockSkewMs { get; init; }
 
+    /// <summary>The kinds of the added faults that have not ended, or null.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal IReadOnlyList<string>? Faults { get; init; }
+
     /// <summary>Gets the rate of replicated data from other nodes in the last 5 seconds.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? ReceivedBytesPerSecond { get; init; }

@@ -239,6 +239,9 @@ public static class WiberErrorCodes
     /// <summary>The node accepts this request only from its own machine.</summary>
     public const string LocalOnly = "local_only";
 
+    /// <summary>An injected fault waits for one message of a <see cref="PublishHint.Splittable"/> batch.</summary>
+    internal const string SplitBatch = "split_batch";
+
     /// <summary>The request has no valid token.</summary>
     public const string Unauthorized = "unauthorized";
 

@@ -101,6 +101,9 @@ internal static class WiberHeaders
     /// </summary>
     public const string Progress = "Wiber-Progress";
 
+    /// <summary>On a fetch, the reader's consumer group, escaped as in a URL. Only injected faults use it.</summary>
+    public const string Group = "Wiber-Group";
+
     /// <summary>On a batch fetch response, the offset to fetch next.</summary>
     public const string NextOffset = "Wiber-Next-Offset";
 

@@ -53,7 +53,7 @@ public sealed class GroupConsumer : IWiberConsumer
         _partitions = new OwnedPartitions(isParallel);
         _committer = new OffsetCommitter(requests, options, _partitions);
         var stalls = new StallWatch(options, _time, _stop.Token);
-        var fetcher = new PartitionFetcher(client, options.Start, _partitions, _fetched.Writer, stalls);
+        var fetcher = new PartitionFetcher(client, Group, options.Start, _partitions, _fetched.Writer, stalls);
         _attempts = new AttemptCounter(requests, options, _partitions, _committer, fetcher, _stop.Token);
         _handout = new MessageHandout(_fetched.Reader, _partitions, _committer, _attempts, Group, options.Delivery);
         _parallel = isParallel ? new ParallelHandler(_fetched.Reader, _partitions, _attempts, Group, options.Parallel, _time) : null;

@@ -6,7 +6,8 @@ namespace Wiber.Client.Consuming;
 
 /// <summary>Fetches the messages of partitions while they are the consumer's.</summary>
 internal sealed class PartitionFetcher(
-    WiberClient client, FetchStart firstStart, OwnedPartitions partitions, ChannelWriter<FetchedMessage> fetched, StallWatch stalls)
+    WiberClient client, string group, FetchStart firstStart, OwnedPartitions partitions, ChannelWriter<FetchedMessage> fetched,
+    StallWatch stalls)
 {
     private const int FetchLimit = 500;
 
@@ -23,7 +24,8 @@ internal sealed class PartitionFetcher(
         try
         {
             await using var pages = new PageReader(
-                (page, token) => client.FetchPageAsync(topic, page, partition, consistency: ReadConsistency.Local, cancellationToken: token),
+                (page, token) => client.FetchPageAsync(
+                    topic, page with { Group = group }, partition, consistency: ReadConsistency.Local, cancellationToken: token),
                 client.TransferDuration,
                 FetchLimit,
                 readers: Math.Max(1, partitions.Count),

@@ -113,6 +113,8 @@ internal interface IClusterAdvice
 
     internal string ResetGroup(string topic) => $"wiber groups reset GROUP --topic {ShellQuote.Sh(topic)} --partition N --to OFFSET";
 
+    internal string ClearFaults => "wiber fault clear";
+
     internal string RewindTimestamps => "wiber time rewind";
 
     internal string RenewToken(string token) => $"wiber token rotate {ShellQuote.Sh(token)} --expires-in 90d";

@@ -43,6 +43,11 @@ internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)
                 "Node", node.Node, $"the node's clock is skewed ({ClockSkew.Describe(node.ClockSkewMs)})", advice.Heal(node.Node));
         }
 
+        if (cluster.Responses.SelectMany(node => node.Faults ?? []).Distinct().ToArray() is [_, ..] faults)
+        {
+            yield return ClusterFinding.Warning("Fault", cluster.Name, $"injected faults are active: {string.Join(", ", faults)}", advice.ClearFaults);
+        }
+
         foreach (ClusterFinding finding in cluster.Responses.SelectMany(node => HealthFindings.Of(node, advice)))
         {
             yield return finding;

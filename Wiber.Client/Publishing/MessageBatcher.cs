@@ -211,7 +211,7 @@ internal sealed class MessageBatcher<TState> : IAsyncDisposable
     private async Task SendAsync(List<Item> request)
     {
         var states = new TState[request.Count];
-        var messages = new List<OutgoingMessage>(request.Sum(item => item.Messages.Count));
+        var messages = new SplittableMessages(request.Sum(item => item.Messages.Count));
         for (int i = 0; i < states.Length; i++)
         {
             states[i] = request[i].State;
@@ -223,9 +223,17 @@ internal sealed class MessageBatcher<TState> : IAsyncDisposable
         {
             _stop.Token.ThrowIfCancellationRequested();
             long sentAt = Stopwatch.GetTimestamp();
-            IReadOnlyList<PublishAnswer> results = await _publish(messages, _stop.Token).ConfigureAwait(false);
+            IReadOnlyList<PublishAnswer> results = request.Count == 1
+                ? await PublishItemAsync(messages).ConfigureAwait(false)
+                : await _publish(messages, _stop.Token).ConfigureAwait(false);
             result = Succeed(states, messages, results);
             _sizer?.NoteTransfer(request.Sum(item => item.Size), Stopwatch.GetElapsedTime(sentAt));
+        }
+        catch (WiberApiException error) when (request.Count > 1 && error.Code == WiberErrorCodes.SplitBatch)
+        {
+            await SendAsync(request[..(request.Count / 2)]).ConfigureAwait(false);
+            await SendAsync(request[(request.Count / 2)..]).ConfigureAwait(false);
+            return;
         }
         catch (WiberApiException error) when (request.Count > 1 && error.Results.Count == messages.Count)
         {
@@ -250,6 +258,34 @@ internal sealed class MessageBatcher<TState> : IAsyncDisposable
         }
 
         await _report(result).ConfigureAwait(false);
+    }
+
+    /// <summary>An injected fault can split an item too. Its result is then unknown if only the first part is acknowledged.</summary>
+    private async Task<IReadOnlyList<PublishAnswer>> PublishItemAsync(SplittableMessages messages)
+    {
+        try
+        {
+            return await _publish(messages, _stop.Token).ConfigureAwait(false);
+        }
+        catch (WiberApiException split) when (split.Code == WiberErrorCodes.SplitBatch)
+        {
+            List<PublishAnswer> results = [];
+            foreach (OutgoingMessage[] half in messages.Chunk((messages.Count + 1) / 2))
+            {
+                var part = new SplittableMessages(half.Length);
+                part.AddRange(half);
+                try
+                {
+                    results.AddRange(await PublishItemAsync(part).ConfigureAwait(false));
+                }
+                catch (WiberApiException error) when (results.Count > 0 && !error.MayBeStored)
+                {
+                    throw new WiberApiException(WiberErrorCodes.OutcomeUnknown, error.Status, error.Detail, error);
+                }
+            }
+
+            return results;
+        }
     }
 
     private async Task ReportEachAsync(List<Item> request, PublishAnswer[] results)

@@ -124,6 +124,9 @@ internal readonly record struct PageRequest(FetchStart Start, int Limit, int? By
     /// <summary>The <c>sent-back</c> parameter. Without it, a read of one partition returns every copy that was sent back.</summary>
     public string? SentBack { get; init; }
 
+    /// <summary>The consumer group that the page is for, or null.</summary>
+    public string? Group { get; init; }
+
     /// <summary>Whether the fetch counts toward <see cref="FetchPool.Connections"/>, unless it is a long poll.</summary>
     public bool IsPooled { get; init; }
 

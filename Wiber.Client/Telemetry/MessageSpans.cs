@@ -90,12 +90,8 @@ internal static class MessageSpans
         var context = new List<MessageHeader>();
         DistributedContextPropagator.Current.Inject(
             activity, context, static (carrier, name, value) => ((List<MessageHeader>)carrier!).Add(new MessageHeader(name, value)));
-        var traced = new OutgoingMessage[messages.Count];
-        for (int i = 0; i < traced.Length; i++)
-        {
-            traced[i] = AddContext(messages[i], context);
-        }
-
+        List<OutgoingMessage> traced = messages is SplittableMessages ? new SplittableMessages(messages.Count) : new List<OutgoingMessage>(messages.Count);
+        traced.AddRange(messages.Select(message => AddContext(message, context)));
         return traced;
     }
 

@@ -41,6 +41,9 @@ internal sealed record ApiRequest
     /// <summary>Identity of a publish: its producer and that producer's number of it.</summary>
     public PublishIdentity? Identity { get; init; }
 
+    /// <summary>A value of <see cref="PublishHint"/>, or null.</summary>
+    public string? Hint { get; init; }
+
     /// <summary>True if an earlier call sent this and does not know what became of it.</summary>
     public bool IsResend { get; init; }
 
@@ -111,6 +114,11 @@ internal sealed record ApiRequest
         {
             message.Headers.Add(WiberHeaders.Producer, identity.Producer.ToString(CultureInfo.InvariantCulture));
             message.Headers.Add(WiberHeaders.Sequence, identity.Sequence.ToString(CultureInfo.InvariantCulture));
+        }
+
+        if (Hint is not null)
+        {
+            message.Headers.Add(PublishHint.Header, Hint);
         }
 
         if (IsToForward)

@@ -1,5 +1,6 @@
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Cluster;
+using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Jobs;
@@ -27,6 +28,7 @@ internal sealed class ClientRoutes(IServiceProvider services, RequestKinds kinds
         MapGroups(routes);
         MapQueues(routes);
         MapControl(routes);
+        MapFaults(routes);
         MapQuotas(routes);
         MapCluster(routes);
     }
@@ -103,6 +105,15 @@ internal sealed class ClientRoutes(IServiceProvider services, RequestKinds kinds
         var search = services.Create<JobSearchEndpoint>();
         routes.MapGet("/v1/jobs/causes", search.HandleCausesAsync);
         routes.MapGet("/v1/jobs/search", search.HandleSearchAsync);
+    }
+
+    private void MapFaults(IEndpointRouteBuilder routes)
+    {
+        var faults = services.Create<FaultEndpoint>();
+        routes.MapGet("/v1/faults", faults.HandleListAsync);
+        routes.MapPost("/v1/faults", WithoutQuery(faults.HandleAddAsync));
+        routes.MapDelete("/v1/faults", WithoutQuery(faults.HandleClearAsync));
+        routes.MapPost("/v1/faults/{id}/release", WithoutQuery(faults.HandleReleaseAsync));
     }
 
     private void MapQuotas(IEndpointRouteBuilder routes)

@@ -10,6 +10,7 @@ using Wiber.Node.Api.Compatibility.Chat;
 using Wiber.Node.Api.Compatibility.Lines;
 using Wiber.Node.Api.Compatibility.Seeds;
 using Wiber.Node.Api.Connections;
+using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Json;
@@ -66,6 +67,9 @@ internal sealed class NodeWebServer(
         .AddSingleton<QueueStepRunner>().AddSingleton<DeadJobSender>().AddSingleton<Jobs.Legacy.DelayedMessages>()
         .AddSingleton<JobSteering>().AddSingleton<JobScanGate>()
         .AddSingleton<FailedJobReader>()
+        .AddSingleton(provider => provider.Create<FaultTable>(TimeProvider.System)).AddSingleton<FaultPoints>().AddSingleton<FaultGossip>()
+        .AddSingleton<PublishInterceptor>().AddSingleton<CommitInterceptor>().AddSingleton<DeliveryInterceptor>()
+        .AddSingleton<MemberEviction>().AddSingleton<FaultEffects>()
         .AddSingleton<StorageStatusReader>().AddSingleton<WorkStatusReader>().AddSingleton<InjectedFaults>().AddSingleton<RetiredPeers>()
         .AddSingleton<ClusterGate>().AddSingleton<LeaderForwarder>().AddSingleton<RequestKinds>().AddSingleton<SessionServices>()
         .AddSingleton<Func<Caller, ScheduleJsonWriter>>(provider => caller => provider.Create<ScheduleJsonWriter>(caller))
@@ -149,6 +153,7 @@ internal sealed class NodeWebServer(
         app.UseMiddleware<AccessGate>();
         app.Use(clusterGate.ListMembersAsync);
         app.Use(ConnectedClients.NoteRequest);
+        app.Use(sessions.Faults.HandleAsync);
         app.Use(forwarder.ToMembers().HandleAsync);
         app.Use(forwarder.CreateProgressReporter().HandleAsync);
         app.Use(StalledReads.MarkResponses(sessions.Stall));

@@ -1,4 +1,5 @@
 using Wiber.Node.Api.Cluster;
+using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
@@ -15,7 +16,7 @@ namespace Wiber.Node.Api;
 /// <summary>The paths of the port that is for the other nodes.</summary>
 internal sealed class PeerRoutes(
     IServiceProvider services, NodeId self, LiveSettings settings, PeerNetwork peers, PeerEndpoint streams, IdentityEndpoint identity,
-    NodeHealth health, RecoveryJob recovery)
+    NodeHealth health, RecoveryJob recovery, FaultGossip faults)
 {
     /// <param name="branch">The pipeline of the peer port.</param>
     /// <param name="gate">Authenticates peers; null if the cluster has no credentials.</param>
@@ -64,6 +65,7 @@ internal sealed class PeerRoutes(
             ("POST", PeerProtocol.ArchivePath) => archive.HandleAsync(context),
             ("POST", PeerProtocol.LogPath) => PeerLogEndpoint.HandleAsync(context, recovery.Report),
             ("POST", PeerProtocol.DigestsPath) => digests.HandleAsync(context),
+            ("POST", PeerProtocol.FaultsPath) => faults.HandleAsync(context),
             ("POST", PeerProtocol.KafkaPath) when kafka is not null => kafka.Forwarded.HandleAsync(context),
             ("POST", PeerClient.TokensPath) => tokens.HandleReportAsync(context),
             ("POST", PeerClient.TokenChangePath) => tokens.HandleChangeAsync(context),

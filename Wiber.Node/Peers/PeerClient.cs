@@ -162,6 +162,15 @@ internal sealed partial class PeerClient : IDisposable
         return await ExchangeBytesAsync(request, bytesMax, rate: null, cancellationToken);
     }
 
+    /// <summary>Sends this node's copy of the injected faults.</summary>
+    /// <exception cref="PeerAnswerException">The node is unreachable, or has rejected it.</exception>
+    public async Task PushFaultsAsync(Uri peer, byte[] body, CancellationToken cancellationToken)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(peer, PeerProtocol.FaultsPath));
+        request.Content = new ByteArrayContent(body);
+        await ExchangeBytesAsync(request, bytesMax: 0, rate: null, cancellationToken);
+    }
+
     public void Dispose() => _http.Dispose();
 
     private async Task<T> AskAsync<T>(HttpMethod method, Uri uri, JsonTypeInfo<T> type, CancellationToken cancellationToken)

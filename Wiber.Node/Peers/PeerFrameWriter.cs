@@ -72,7 +72,7 @@ internal sealed class PeerFrameWriter : IDisposable
             do
             {
                 _turn.Begin();
-                if (_ping is not null && Interlocked.Exchange(ref _ping, null) is { } ping && !_traffic.Isolation.IsFrom(_hello.To))
+                if (_ping is not null && Interlocked.Exchange(ref _ping, null) is { } ping && !_traffic.Isolation.DropsTo(_hello.To))
                 {
                     await AddAsync(ping);
                 }

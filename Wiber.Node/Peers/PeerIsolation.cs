@@ -22,6 +22,12 @@ internal sealed class PeerIsolation
     /// <summary>Enforces <see cref="Slowdown"/>.</summary>
     public LinkThrottle? Throttle => _throttle;
 
+    /// <summary>The peers whose frames still arrive, but that get none. A null stands for all peers.</summary>
+    public string?[] Muted { private get; set; } = [];
+
+    /// <summary>Whether the frames for a peer are dropped.</summary>
+    public bool DropsTo(NodeId peer) => IsFrom(peer) || (Muted is [_, ..] muted && (muted.Contains(null) || muted.Contains(peer.Value)));
+
     /// <summary>Whether this node is cut off from anyone.</summary>
     public bool IsAny => _cut is not null;
 
@@ -111,7 +117,7 @@ internal sealed class PeerTraffic(NodeId self, PeerIsolation isolation, PeerMess
     /// <summary>Whether a message may be written to the connection, which then happens.</summary>
     public bool MaySend(NodeId to, RaftMessage message)
     {
-        bool passes = !isolation.IsFrom(to);
+        bool passes = !isolation.DropsTo(to);
         messages.Record(self, to, message, passes ? PeerMessageOutcome.Sent : PeerMessageOutcome.Dropped);
         return passes;
     }

@@ -49,6 +49,9 @@ internal static class PeerProtocol
     /// <summary>POST to the leader: a Kafka admin request that a follower has received.</summary>
     public const string KafkaPath = "/raft/v1/kafka";
 
+    /// <summary>Receives a peer's copy of the injected faults.</summary>
+    public const string FaultsPath = "/raft/v1/faults";
+
     /// <summary>The API token of the client whose Kafka request is forwarded.</summary>
     public const string ClientTokenHeader = "Wiber-Client-Token";
 

@@ -87,6 +87,8 @@ internal sealed class ModuleAdvice : IClusterAdvice
 
     public string TakeIn(string node) => $"Add-WiberNode {node}";
 
+    string IClusterAdvice.ClearFaults => "Clear-WiberFault";
+
     string IClusterAdvice.ListJobs(string queue) => $"Get-WiberJob {ShellQuote.PowerShell(queue)}";
 
     string IClusterAdvice.HandleDeadJobs(string queue)

@@ -163,7 +163,7 @@ internal static class WiberCommandLine
             TokenVerb.Create, QuotasVerb.Create);
         Add("Fault injection and benchmarks",
             NodeVerbs.CreateKill, IsolationVerbs.CreateCut, IsolationVerbs.CreateSlow, IsolationVerbs.CreateSkew,
-            IsolationVerbs.CreateHeal, BenchVerb.Create);
+            IsolationVerbs.CreateHeal, FaultVerb.Create, BenchVerb.Create);
         return root;
 
         void Add(string section, params Func<CommandRunner, Verb>[] verbs)

@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Faults;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 
@@ -12,6 +13,40 @@ public sealed partial class WiberTestCluster
 
     private readonly CancellationTokenSource _end = new();
     private readonly List<Task> _orders = [];
+
+    private FaultControl Faults => new(Config, Client);
+
+    /// <summary>Adds a fault, and completes when the nodes know it. <see cref="RecoverAsync"/> removes it.</summary>
+    /// <param name="fault">The fault. If its code throws, the next delivery check fails.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="WiberApiException">The fault is invalid, or names a topic, group or node that does not exist.</exception>
+    public async Task AddFaultAsync(Fault fault, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(fault);
+        FaultRule[] rules = await Faults.AddAsync(fault, cancellationToken).ConfigureAwait(false);
+        if (fault.Run is { } run)
+        {
+            _ = OrderAsync(_ => Task.CompletedTask, token => Faults.RunHeldAsync(rules, run, token), CancellationToken.None);
+        }
+    }
+
+    /// <summary>
+    /// Waits until a group has finished a topic, and compares what was acknowledged, stored and delivered with the application's
+    /// results. The check also fails if a fault has never fired, or the topic has no message.
+    /// </summary>
+    /// <param name="check">What to compare.</param>
+    /// <param name="cancellationToken">The token to cancel the operation.</param>
+    /// <exception cref="DeliveryAssertionException">The check failed. The message names the cause and the timeline.</exception>
+    /// <exception cref="WiberApiException">The topic or group does not exist, or the cluster is unavailable.</exception>
+    public async Task AssertDeliveryAsync(DeliveryCheck check, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(check);
+        DeliveryVerdict verdict = await new DeliveryAssertion(Faults, check, _options.Timeout).RunAsync(cancellationToken).ConfigureAwait(false);
+        if (!verdict.Passed)
+        {
+            throw new DeliveryAssertionException(verdict);
+        }
+    }
 
     /// <summary>Kills a node to simulate a crash.</summary>
     /// <param name="node">The node ID, such as n1.</param>

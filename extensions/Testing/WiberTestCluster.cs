@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Faults;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 
@@ -74,19 +75,14 @@ public sealed partial class WiberTestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Reverts all faults: starts stopped nodes, resumes suspended ones and heals all. Completes when all nodes have
-    /// caught up, so that the next test starts with a healthy cluster.
+    /// Reverts all faults: removes the added ones, starts stopped nodes, resumes suspended ones and heals all. Completes when all
+    /// nodes are ready, so that the next test starts with a healthy cluster. A later delivery check ignores the earlier messages.
     /// </summary>
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="NodeStartException">A node failed to start. The message states the reason.</exception>
     /// <exception cref="TimeoutException">The nodes did not catch up in time. The message states what is missing.</exception>
-    public async Task RecoverAsync(CancellationToken cancellationToken = default)
-    {
-        await Task.WhenAll(Config.Nodes.Select(node => ResumeAsync(node.Id, cancellationToken))).ConfigureAwait(false);
-        await StartNodesAsync(cancellationToken).ConfigureAwait(false);
-        await Task.WhenAll(Config.Nodes.Select(node => HealAsync(node.Id, cancellationToken))).ConfigureAwait(false);
-        await WaitForAllAsync(cancellationToken).ConfigureAwait(false);
-    }
+    public Task RecoverAsync(CancellationToken cancellationToken = default) =>
+        new NodeRecovery(Faults, _processOptions).ClearAsync(_options.Timeout, cancellationToken);
 
     /// <summary>Waits until a topic has a number of messages across all its partitions.</summary>
     /// <param name="topic">The topic. It does not have to exist yet.</param>

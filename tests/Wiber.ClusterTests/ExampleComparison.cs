@@ -17,7 +17,7 @@ internal static class ExampleComparison
         "joinedAt", "uptimeMs", "commitLatency", "recordingSince", "offsetUs", "driftPpm", "lastSync", "syncAttempts", "successfulSyncs", "successRate", "offsets",
         "bytes", "address", "since", "receiveTimeUs", "sendTimeUs", "time", "wallTime", "source", "reign", "predictedOffsetUs",
         "version", "storage", "liveBytes", "diskBytes", "reclaimableBytes", "lease", "topicNumber", "history",
-        "receivedBytesPerSecond", "logWriteMs", "deliverAt", "electedAt", "electionMs", "raft",
+        "receivedBytesPerSecond", "logWriteMs", "deliverAt", "electedAt", "electionMs", "raft", "clearedUs", "rules",
     ];
 
     /// <summary>Lists that grow with each election. Only their first elements are compared.</summary>

@@ -83,7 +83,13 @@ internal sealed partial class Call
         _sends = 0;
         _attemptsSinceRedirect++;
         budget.NoteAttempt(Request, attempt, _links[Node]);
-        _errors.IsUnconfirmed |= attempt.Outcome == AttemptOutcome.Unknown;
+        if (attempt.Outcome == AttemptOutcome.Unknown)
+        {
+            // The request may be stored, so it is no longer splittable: its parts would have new sequence numbers.
+            _errors.IsUnconfirmed = true;
+            Request = Request with { Hint = PublishHint.Retry };
+        }
+
         switch (attempt.Outcome)
         {
             case AttemptOutcome.Answered or AttemptOutcome.Refused:

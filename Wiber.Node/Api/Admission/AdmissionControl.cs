@@ -49,6 +49,9 @@ internal sealed class AdmissionControl(
 
     public ClusterLimits Limits => limits;
 
+    /// <summary>Whether an injected fault leaves no space for producers on any disk.</summary>
+    public bool AreDisksFilled { get; set; }
+
     public AuditLog Audit { get; init; } = new(logger);
 
     public QuotaControl Quotas { get; } = new(
@@ -158,8 +161,16 @@ internal sealed class AdmissionControl(
 
     /// <summary>Counts a batch against the space that is left on the voters' disks.</summary>
     /// <returns>The reason to reject it, or null.</returns>
-    public Problem? TakeDiskSpace(in Caller caller, in EncodedBatch batch) =>
-        disk.Take(batch.Proposal.Record.Length, caller.MayUseReserve) is { } full ? DiskFull(full) : null;
+    public Problem? TakeDiskSpace(in Caller caller, in EncodedBatch batch)
+    {
+        if (AreDisksFilled && !caller.MayUseReserve)
+        {
+            return new Problem(
+                StatusCodes.Status507InsufficientStorage, WiberErrorCodes.DiskFull, "an injected fault has filled the disks; nothing was stored");
+        }
+
+        return disk.Take(batch.Proposal.Record.Length, caller.MayUseReserve) is { } full ? DiskFull(full) : null;
+    }
 
     /// <summary>Describes an HTTP request by its path, and adds a name that is not in the path.</summary>
     private static string Describe(in Operation operation) =>

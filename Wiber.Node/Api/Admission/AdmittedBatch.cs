@@ -18,11 +18,13 @@ namespace Wiber.Node.Api.Admission;
 /// </summary>
 internal readonly struct AdmittedBatch
 {
-    private AdmittedBatch(Proposal proposal, BatchCharge charge) => (Proposal, Charge) = (proposal, charge);
+    private AdmittedBatch(Proposal proposal, BatchCharge charge, string? hint) => (Proposal, Charge, Hint) = (proposal, charge, hint);
 
     public Proposal Proposal { get; }
 
     public BatchCharge Charge { get; }
+
+    public string? Hint { get; }
 
     /// <exception cref="ProblemException">The batch is rejected.</exception>
     public static AdmittedBatch Admit(
@@ -43,7 +45,7 @@ internal readonly struct AdmittedBatch
             : (default(BatchCharge), batch);
         return admission.TakeDiskSpace(caller, stored) is { } full
             ? throw new ProblemException(full)
-            : new AdmittedBatch(stored.Proposal, charge);
+            : new AdmittedBatch(stored.Proposal, charge, caller.Hint);
     }
 }
 
@@ -51,6 +53,9 @@ internal readonly struct AdmittedBatch
 internal class PendingBatch(AdmittedBatch batch, ProposalAcks acks = ProposalAcks.Quorum) : PendingProposal(batch.Proposal, acks)
 {
     public BatchCharge Charge { get; } = batch.Charge;
+
+    /// <summary>A value of <see cref="Client.Api.PublishHint"/>, or null.</summary>
+    public string? Hint { get; } = batch.Hint;
 }
 
 /// <summary>A batch in the log's encoding, written by <see cref="MessageBatchWriter"/> or accepted by <see cref="MessageBatchValidator"/>.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Quotas;
@@ -18,20 +19,44 @@ namespace Wiber.Node.Api.Admission;
 /// <param name="loop">Appends the entries.</param>
 /// <param name="leadership">Finds the leader if this node is not.</param>
 /// <param name="admission">Admits the entries.</param>
-internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, AdmissionControl admission)
+/// <param name="faults">Reports whether injected faults must see the entries.</param>
+/// <param name="publishes">Applies them to messages.</param>
+/// <param name="commits">Applies them to commits.</param>
+internal sealed class LogProposer(
+    ReplicaLoop loop, Leadership leadership, AdmissionControl admission, FaultPoints faults, PublishInterceptor publishes,
+    CommitInterceptor commits)
 {
     private readonly ConcurrentDictionary<ClaimResource, byte> _claimsInFlight = new();
     private readonly DeletionFence _fence = new();
 
     /// <summary>Appends all batches or none, and waits for their results.</summary>
-    public Task<PublishResult> ProposeAsync(IReadOnlyList<PendingBatch> batches) => AppendAsync(Charge(batches));
+    public Task<PublishResult> ProposeAsync(IReadOnlyList<PendingBatch> batches) =>
+        faults.IsArmed ? InterceptAsync(batches) : AppendAsync(Charge(batches));
 
     /// <summary>Proposes batches that are appended and completed one by one.</summary>
-    public void ProposeEach(IReadOnlyList<PendingBatch> batches) => loop.ProposeEach(Charge(batches));
+    public void ProposeEach(IReadOnlyList<PendingBatch> batches)
+    {
+        if (!faults.IsArmed)
+        {
+            loop.ProposeEach(Charge(batches));
+            return;
+        }
+
+        foreach (PendingBatch batch in batches)
+        {
+            _ = InterceptAsync([batch]);
+        }
+    }
 
     /// <summary>Proposes batches that are appended next to each other or not at all, and completed one by one.</summary>
     public void ProposeTogether(IReadOnlyList<PendingBatch> batches)
     {
+        if (faults.IsArmed)
+        {
+            _ = InterceptAsync(batches);
+            return;
+        }
+
         foreach (PendingBatch batch in loop.TryPropose(Charge(batches)) ? [] : batches)
         {
             batch.End(new ProposalResult(ProposalStatus.Overloaded));
@@ -87,12 +112,38 @@ internal sealed class LogProposer(ReplicaLoop loop, Leadership leadership, Admis
                 claims.Add(claim);
             }
 
-            PublishResult result = await AppendAsync([Encode(command), .. claims.Select(Encode)]);
+            PendingProposal[] entries = [Encode(command), .. claims.Select(Encode)];
+            PublishResult result = await (faults.IsArmed ? InterceptAsync(command, entries) : AppendAsync(entries));
             return PublishProblems.RequireApplied(leadership, result, caller.Request)[0];
         }
         finally
         {
             claims.ForEach(admission.Quotas.Release);
+        }
+    }
+
+    private Task<PublishResult> InterceptAsync(BrokerCommand command, PendingProposal[] entries) =>
+        commits.ApplyAsync(command, this, () => AppendAsync(entries), result => result.Outcomes.ElementAtOrDefault(0));
+
+    /// <summary>Also completes the batches, whose callers may not wait for this task.</summary>
+    private async Task<PublishResult> InterceptAsync(IReadOnlyList<PendingBatch> batches)
+    {
+        ProposalResult[] results = [.. batches.Select(_ => new ProposalResult(ProposalStatus.OutcomeUnknown))];
+        try
+        {
+            results = await publishes.AppendAsync(batches, this, async copies =>
+            {
+                Charge(batches);
+                return loop.TryPropose(copies) ? await WaitAsync(copies) : Array.ConvertAll(copies, _ => new ProposalResult(ProposalStatus.Overloaded));
+            });
+            return PublishResult.Of(results);
+        }
+        finally
+        {
+            foreach ((PendingBatch batch, ProposalResult result) in batches.Zip(results))
+            {
+                batch.End(result);
+            }
         }
     }
 

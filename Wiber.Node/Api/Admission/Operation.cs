@@ -86,6 +86,9 @@ internal readonly record struct Caller
     /// <summary>Whether its messages are records of jobs that the node has already fitted to the quota of stored bytes.</summary>
     public bool StoresRecords { get; init; }
 
+    /// <summary>A value of <see cref="Client.Api.PublishHint"/>, or null.</summary>
+    public string? Hint { get; init; }
+
     /// <summary>The sender of an HTTP request that has passed the access gate.</summary>
     public static Caller Of(HttpRequest request) => new() { Grant = request.HttpContext.Features.Get<Grant>(), Request = request };
 

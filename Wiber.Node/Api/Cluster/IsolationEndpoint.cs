@@ -69,7 +69,8 @@ internal sealed class IsolationEndpoint(
     /// <summary>Applies the rule of this endpoint to a request that is about to be forwarded to another node.</summary>
     public static void RequireThisMachineForFaults(HttpContext context)
     {
-        if (context.GetEndpoint() is RouteEndpoint { RoutePattern.RawText: "/v1/isolation" or "/v1/slowdown" or "/v1/skew" }
+        if (context.GetEndpoint() is RouteEndpoint { RoutePattern.RawText: var route }
+            && route is "/v1/isolation" or "/v1/slowdown" or "/v1/skew" or "/v1/faults" or "/v1/faults/{id}/release"
             && !HttpMethods.IsGet(context.Request.Method))
         {
             RequireThisMachine(context.Connection);
@@ -77,7 +78,7 @@ internal sealed class IsolationEndpoint(
     }
 
     /// <summary>Refuses who is on another machine: those reach a node at an address that is not theirs.</summary>
-    private static void RequireThisMachine(ConnectionInfo connection)
+    public static void RequireThisMachine(ConnectionInfo connection)
     {
         IPAddress? client = connection.RemoteIpAddress;
         if (client is null || !(IPAddress.IsLoopback(client) || client.Equals(connection.LocalIpAddress)))

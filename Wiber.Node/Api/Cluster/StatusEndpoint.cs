@@ -4,6 +4,7 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Archiving;
@@ -22,7 +23,7 @@ internal sealed class StatusEndpoint(
     NodeId self, ClusterConfig clusterConfig, MessageBroker broker, ReplicaLoop loop, Leadership leadership,
     NodeAddresses addresses, PeerNetwork network, ClockSynchronizer clocks, NodeSecurity security, UsageMeter usageMeter,
     RetiredPeers retiredPeers, NodeHealth health, JobRunner jobs, InjectedFaults faults, StorageStatusReader storageStatus,
-    WorkStatusReader workStatus, RaftEventRecord raftEvents)
+    FaultTable faultTable, WorkStatusReader workStatus, RaftEventRecord raftEvents)
 {
     private readonly long _started = Stopwatch.GetTimestamp();
 
@@ -65,6 +66,7 @@ internal sealed class StatusEndpoint(
             CommitLatency = status.Role == Role.Leader ? DescribeCommitLatency() : null,
             Slowdown = faults.Slowdown,
             ClockSkewMs = faults.ClockSkewMs,
+            Faults = faultTable.ListKinds(),
             IsolatedFrom = [.. faults.IsolatedFrom],
             Peers = JsonSerializer.SerializeToElement(peers, InternalJsonContext.Default.PeerStatusArray),
             Members = [.. status.Membership.Members.Select(member => MemberDocument.Of(member, addresses))],

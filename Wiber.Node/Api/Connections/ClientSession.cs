@@ -2,6 +2,7 @@ using Wiber.Client.Security;
 using Wiber.Client.Security.Accounts;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
+using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
@@ -62,7 +63,10 @@ internal abstract class ClientSession : IDisposable
             }
 
             await Node.VersionGate.WaitAsync(Ended);
-            await AnswerAllAsync();
+            if (!Node.Faults.IsCut)
+            {
+                await AnswerAllAsync();
+            }
         }
         catch (Exception exception) when (exception is OperationCanceledException or IOException)
         {
@@ -211,4 +215,5 @@ internal abstract class ClientSession : IDisposable
 /// <summary>The services that every <see cref="ClientSession"/> uses.</summary>
 internal sealed record SessionServices(
     MessageBroker Broker, AdmissionControl Admission, NodeLimits Limits, ReadGate Gate, VersionGate VersionGate, StallWatch Stall,
-    Retirement Retirement, SynchronizedClock Clock, FatalErrors Fatal, CancellationToken Stopping, Authenticator? Tokens = null);
+    Retirement Retirement, SynchronizedClock Clock, FatalErrors Fatal, FaultEffects Faults, CancellationToken Stopping,
+    Authenticator? Tokens = null);

@@ -43,6 +43,7 @@ internal sealed class ConnectedClients
     {
         if (context.Features.Get<ConnectedClient>() is { } client)
         {
+            client.Endpoint = context.GetEndpoint();
             client.Name = context.Request.Headers.UserAgent;
             client.Grant = context.Features.Get<Grant>() ?? client.Grant;
         }
@@ -96,7 +97,7 @@ internal sealed class ConnectedClients
         }
     }
 
-    private void Close(Func<ConnectedClient, bool> isSelected)
+    public void Close(Func<ConnectedClient, bool> isSelected)
     {
         foreach (ConnectedClient client in _open.Keys.Where(isSelected))
         {
@@ -143,6 +144,9 @@ internal sealed class ConnectedClient(string protocol, EndPoint? address, DateTi
 
     /// <summary>The token that it showed last; null if it showed none.</summary>
     public Grant? Grant { get; set; }
+
+    /// <summary>The route of its last HTTP request.</summary>
+    public Endpoint? Endpoint { get; set; }
 
     public required ConnectionContext Connection { get; init; }
 

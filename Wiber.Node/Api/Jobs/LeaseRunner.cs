@@ -1,5 +1,6 @@
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
@@ -18,7 +19,7 @@ namespace Wiber.Node.Api.Jobs;
 internal sealed class LeaseRunner(
     MessageBroker broker, Leadership leadership, LogProposer proposer, GroupSessions sessions, ClockSynchronizer clocks,
     FailingWorkers failingWorkers, ProgressTable progressTable, FollowTable follows, ReadGate gate, QueueStepRunner steps,
-    QueueRequests queue, JobRequest request, HttpContext context, CancellationToken stopping) : ILeaseCaller
+    DeliveryInterceptor faults, QueueRequests queue, JobRequest request, HttpContext context, CancellationToken stopping) : ILeaseCaller
 {
     private readonly ExchangeJobs _poll = request.Poll;
     private bool _isWatcher;
@@ -121,7 +122,8 @@ internal sealed class LeaseRunner(
         try
         {
             step.Outlook = Foresee();
-            ExchangeJobs? command = queue.Dispatcher.TryBegin(step.Command, step.Outlook, step.IsRepeated, RandomNumber.Next());
+            ExchangeJobs wanted = faults.IsArmed && faults.AwaitsDelivery(_poll.Group) ? step.Command with { Max = 1 } : step.Command;
+            ExchangeJobs? command = queue.Dispatcher.TryBegin(wanted, step.Outlook, step.IsRepeated, RandomNumber.Next());
             if (command is null)
             {
                 return;

@@ -2,6 +2,7 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
@@ -26,7 +27,7 @@ namespace Wiber.Node.Api.Jobs;
 internal sealed class LeasesEndpoint(
     MessageBroker broker, Leadership leadership, LogProposer proposer, NodeLimits limits, GroupSessions sessions,
     ClockSynchronizer clocks, FailingWorkers failingWorkers, ProgressTable progressTable, ReadGate gate, QueueStepRunner steps,
-    FollowTable follows, CancellationToken stopping)
+    FollowTable follows, DeliveryInterceptor faults, CancellationToken stopping)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, QueueRequests> _queues = new(StringComparer.Ordinal);
@@ -50,12 +51,18 @@ internal sealed class LeasesEndpoint(
         try
         {
             result = await new LeaseRunner(
-                broker, leadership, proposer, sessions, clocks, failingWorkers, progressTable, follows, gate, steps, queue,
+                broker, leadership, proposer, sessions, clocks, failingWorkers, progressTable, follows, gate, steps, faults, queue,
                 request, context, stopping).RunAsync(waitMs);
         }
         finally
         {
             Exit(group, queue);
+        }
+
+        if (faults.IsArmed && result.Topic is { } leased)
+        {
+            await faults.PassAsync(
+                leased.Name, group, [.. result.Messages.Select(job => (job.Partition, job.Offset))], maySplit: false, context.RequestAborted);
         }
 
         RunSummary?[]? runs = new RunReader(broker, clocks, Caller.Of(context.Request)).DescribeAwaited(

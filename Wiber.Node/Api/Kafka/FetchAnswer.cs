@@ -1,5 +1,7 @@
+using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Api.Limits;
@@ -16,7 +18,7 @@ namespace Wiber.Node.Api.Kafka;
 /// Returns messages to Kafka consumers, and waits if there are none. Only the first batch of a response may exceed the consumer's
 /// byte limits, so that the consumer always makes progress.
 /// </summary>
-internal sealed class FetchAnswer(MessageBroker broker, ReplicaLoop loop, NodeLimits limits, KafkaCluster cluster)
+internal sealed class FetchAnswer(MessageBroker broker, ReplicaLoop loop, NodeLimits limits, KafkaCluster cluster, DeliveryInterceptor faults)
 {
     /// <summary>A consumer may ask for all there is; it gets so much at a time.</summary>
     private const int BytesMax = 16 * 1024 * 1024;
@@ -56,6 +58,11 @@ internal sealed class FetchAnswer(MessageBroker broker, ReplicaLoop loop, NodeLi
             if (pass.Bytes >= request.MinBytes || pass.IsFull || pass.HasErrors || waiting.IsCancellationRequested
                 || !await IsMoreComingAsync(pass, leaderChanged, waiting.Token))
             {
+                if (pass.Sent is not null)
+                {
+                    await PassFaultsAsync(pass.Sent, call);
+                }
+
                 call.Ended.ThrowIfCancellationRequested();
                 return pass.Response;
             }
@@ -67,6 +74,19 @@ internal sealed class FetchAnswer(MessageBroker broker, ReplicaLoop loop, NodeLi
 
             pass.Dispose();
             call.Memory.ReleaseResponse();
+        }
+    }
+
+    private async Task PassFaultsAsync(List<(string Topic, int Partition, long First, long End)> sent, KafkaCall call)
+    {
+        foreach (var topic in sent.GroupBy(range => range.Topic))
+        {
+            (int, long)[] messages =
+                [.. topic.SelectMany(range => Enumerable.Range(0, (int)(range.End - range.First)).Select(i => (range.Partition, range.First + i)))];
+            foreach (string group in faults.FindGroups(topic.Key, call.Client.Id, call.Client.Address))
+            {
+                await faults.PassAsync(topic.Key, group, messages, maySplit: false, call.Ended);
+            }
         }
     }
 
@@ -158,6 +178,12 @@ internal sealed class FetchAnswer(MessageBroker broker, ReplicaLoop loop, NodeLi
             {
                 pass.IsFull = responseBytesLeft <= asked.PartitionMaxBytes;
                 return writer.Written;
+            }
+
+            if (faults.IsArmed && MessageBatchReader.TryOpen(batch.Body.Span, out MessageBatchReader messages, out _))
+            {
+                long end = batch.Place.BaseOffset + Enumerable.Range(0, messages.Count).Count(batch.Place.IsStored);
+                (pass.Sent ??= []).Add((topic, asked.Partition, Math.Clamp(asked.FetchOffset, batch.Place.BaseOffset, end), end));
             }
         }
 
@@ -292,6 +318,9 @@ internal sealed class FetchAnswer(MessageBroker broker, ReplicaLoop loop, NodeLi
         public int Bytes { get; set; }
 
         public bool HasErrors { get; set; }
+
+        /// <summary>The offsets of the response's whole batches while faults are injected; otherwise null.</summary>
+        public List<(string Topic, int Partition, long First, long End)>? Sent { get; set; }
 
         /// <summary>The response has reached the request's byte limit.</summary>
         public bool IsFull { get; set; }

@@ -1,6 +1,7 @@
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
+using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Kafka.Acls;
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
@@ -23,6 +24,7 @@ internal sealed class KafkaPort : IAsyncDisposable
         ILogger logger)
     {
         _coordinator = services.Create<GroupCoordinator>();
+        services.GetRequiredService<MemberEviction>().Coordinator = _coordinator;
         _forwarder = services.Create<AdminForwarder>();
         var router = new KafkaRouter(_forwarder);
         Forwarded = services.Create<ForwardedAdminEndpoint>(router);

@@ -93,6 +93,7 @@ internal sealed class KafkaSession : ClientSession
                 break;
             }
 
+            await Node.Faults.DelayAsync(CancellationToken.None);
             if (!await (_login.ExpectsBareMessage ? TryLogInAsync(request) : TryTakeAsync(request)))
             {
                 break;

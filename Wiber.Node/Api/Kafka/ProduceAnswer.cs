@@ -179,7 +179,8 @@ internal sealed class ProduceAnswer(
     {
         try
         {
-            Caller caller = call.Access.Caller with { ThrottledAs = call.Throttle!.Key };
+            // Only Kafka's library can repeat a sequence number, never its application.
+            Caller caller = call.Access.Caller with { ThrottledAs = call.Throttle!.Key, Hint = Client.Api.PublishHint.Retry };
             call.Memory.Reserve(BatchOverheadBytes);
             using RecordBatch batch = RecordBatch.Open(
                 data.Records ?? default, Math.Clamp(bytesLeft, 0, MessageBatchLimits.BatchBytesMax), call.Memory);

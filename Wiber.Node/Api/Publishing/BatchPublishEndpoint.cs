@@ -76,6 +76,7 @@ internal sealed class BatchPublishEndpoint(
         }
 
         var batches = new PendingBatch[targets.Count];
+        caller = caller with { Hint = context.Request.Headers[Client.Api.PublishHint.Header] };
         for (int i = 0; i < batches.Length; i++)
         {
             TopicDescription topic = topics[targets[i].Topic];

@@ -7,6 +7,7 @@ using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
+using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -24,7 +25,8 @@ namespace Wiber.Node.Api.Publishing;
 /// </summary>
 internal sealed class PublishConnectionEndpoint(
     MessageBroker broker, ReplicaLoop loop, Leadership leadership, LogProposer proposer, AdmissionControl admission,
-    NodeLimits limits, FatalErrors fatal, Publisher publisher, PipelinedStarts starts, RequestKind kind, CancellationToken stopping)
+    NodeLimits limits, FatalErrors fatal, Publisher publisher, PipelinedStarts starts, RequestKind kind, FaultEffects faults,
+    CancellationToken stopping)
 {
     public async Task HandleAsync(HttpContext context)
     {
@@ -53,7 +55,7 @@ internal sealed class PublishConnectionEndpoint(
             new GatheredOutput(context, stream, ended.Token));
         try
         {
-            await connection.RunAsync(stream, ended.Token);
+            await connection.RunAsync(stream, faults, ended.Token);
         }
         catch (Exception exception) when (exception is OperationCanceledException or IOException)
         {
@@ -80,12 +82,13 @@ internal sealed class PublishConnection(
 
     /// <summary>Takes requests until the client sends no more, or something else.</summary>
     /// <exception cref="OperationCanceledException">It was ended.</exception>
-    public async Task RunAsync(Stream stream, CancellationToken ended)
+    public async Task RunAsync(Stream stream, FaultEffects faults, CancellationToken ended)
     {
         PipeReader input = PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: InputBytes, useZeroByteReads: true));
         var reader = new PublishRequestReader(input, RequestTimeout, limits.RequestBytes);
         while (await reader.ReadAsync(ended) is { } requests)
         {
+            await faults.DelayAsync(ended);
             output.Expect(requests.All.Count);
             Publish(requests.All, ended);
             if (requests.Fault is { } fault)

@@ -87,10 +87,11 @@ internal sealed class PublishEndpoint(
         }
 
         using IDisposable? deferral = batch.HasDelayed && !batch.DelaysInPlace ? delayed.DeferNew() : null;
+        Caller caller = Caller.Of(request) with { Hint = request.Headers[PublishHint.Header] };
         PublishResult result = expectedOffset is { } expected
-            ? await publisher.StoreConditionalAsync(Caller.Of(request), topic, batch, expected)
+            ? await publisher.StoreConditionalAsync(caller, topic, batch, expected)
             : await publisher.StoreAsync(
-                Caller.Of(request), topic, batch, asked ?? AcksText.ForProposal(topic.Config.Acks), continuesInline: batch.Count == 1);
+                caller, topic, batch, asked ?? AcksText.ForProposal(topic.Config.Acks), continuesInline: batch.Count == 1);
         if (parent is not null && result.Outcomes.Any(outcome => outcome.Status == ApplyStatus.IdOutsideRun))
         {
             // Only the state machine sees the children that a parent with the same id is starting at this moment.

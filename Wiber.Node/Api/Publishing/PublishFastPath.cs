@@ -7,6 +7,7 @@ using System.Text.Unicode;
 using Microsoft.AspNetCore.WebUtilities;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
+using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
@@ -27,7 +28,8 @@ namespace Wiber.Node.Api.Publishing;
 /// </summary>
 internal sealed class PublishFastPath(
     NodeId self, LiveSettings settings, MessageBroker broker, ReplicaLoop loop, Leadership leadership, LogProposer proposer,
-    AdmissionControl admission, NodeLimits limits, ClusterGate cluster, Publisher publisher, RequestKind kind) : IFastPath
+    AdmissionControl admission, NodeLimits limits, ClusterGate cluster, Publisher publisher, FaultTable faults, RequestKind kind)
+    : IFastPath
 {
     private const int HeadBytesMax = 256;
 
@@ -37,6 +39,7 @@ internal sealed class PublishFastPath(
     {
         if (!PlainPost.TryRead(received, out PlainPost post)
             || NodeActivities.AreWanted
+            || faults.IsArmed
             || loop.Status.Role != Role.Leader
             || !(post.ClusterId.IsEmpty || Ascii.Equals(post.ClusterId, cluster.Id))
             || !(post.Node.IsEmpty || Ascii.Equals(post.Node, ForwardRule.AnyNode) || Ascii.Equals(post.Node, self.Value))

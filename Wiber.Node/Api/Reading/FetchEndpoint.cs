@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Ordering;
@@ -25,7 +26,8 @@ namespace Wiber.Node.Api.Reading;
 /// unknown_topic, unknown_partition, 410 unknown_position, 503 no_leader, overloaded, not_ready.
 /// </remarks>
 internal sealed class FetchEndpoint(
-    MessageBroker broker, NodeLimits limits, StallWatch stall, ReadGate gate, OrderedReads ordered, CancellationToken stopping)
+    MessageBroker broker, NodeLimits limits, StallWatch stall, ReadGate gate, OrderedReads ordered, DeliveryInterceptor faults,
+    CancellationToken stopping)
 {
     private readonly OrderedFetch _orderedFetch = new(broker, limits, stall, ordered, stopping);
 
@@ -53,6 +55,17 @@ internal sealed class FetchEndpoint(
 
         using var memory = new RentedMemory();
         TopicReadResult result = await ReadAsync(query, memory, context);
+        if (faults.IsArmed && (string?)context.Request.Headers[Client.Api.WiberHeaders.Group] is { } group)
+        {
+            int count = await faults.PassAsync(
+                query.Topic,
+                Uri.UnescapeDataString(group),
+                [.. result.Messages.Select(message => (message.Partition, message.Offset))],
+                maySplit: query is { Last: null, Start.Kind: not StartKind.Latest },
+                context.RequestAborted);
+            result = count < result.Messages.Count ? await ReadAsync(query with { Limit = count }, memory, context) : result;
+        }
+
         switch (result.Status)
         {
             case ReadStatus.UnknownTopic:

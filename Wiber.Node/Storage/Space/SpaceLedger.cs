@@ -49,6 +49,9 @@ internal sealed class SpaceLedger(Func<Volume?> measure, Func<long?> reserveByte
     /// <summary>Whether the cluster can commit again if this node stores a small backlog.</summary>
     public bool CompletesMajority { get; set; }
 
+    /// <summary>Fault injection: makes the disk look as if another program had taken everything but a third of the reserve.</summary>
+    public bool IsFilled { private get; set; }
+
     public SpaceLevel Level => Measure()?.Level ?? SpaceLevel.Normal;
 
     /// <summary>Whether the last measurement found no headroom. The log measures before each segment.</summary>
@@ -73,7 +76,8 @@ internal sealed class SpaceLedger(Func<Volume?> measure, Func<long?> reserveByte
         {
             int nodes = _nodes > 0 ? _nodes : CountNodes(volume);
             long perNode = reserveBytes() ?? Math.Clamp(volume.TotalBytes / 10 / nodes, DefaultReserveBytesMin, DefaultReserveBytesMax);
-            usage = new DiskUsage(volume.FreeBytes, volume.TotalBytes, perNode * nodes, nodes);
+            long freeBytes = IsFilled ? Math.Min(volume.FreeBytes, perNode * nodes / 3) : volume.FreeBytes;
+            usage = new DiskUsage(freeBytes, volume.TotalBytes, perNode * nodes, nodes);
         }
 
         _wasInReserve = usage is { ReserveBytes: > 0, HeadroomBytes: <= 0 };

@@ -37,6 +37,13 @@ internal static class PassedPath
                 StatusCodes.Status404NotFound, "unknown_path", $"unknown path {request.Path}"));
         }
 
+        // A node would take the gateway's machine for the caller's.
+        if (!HttpMethods.IsGet(request.Method) && new PathString(path).StartsWithSegments("/v1/faults"))
+        {
+            throw new ProblemException(new GatewayProblem(
+                StatusCodes.Status403Forbidden, "local_only", "faults can be changed only on a node's own machine, not through a gateway"));
+        }
+
         foreach ((string method, string changed, string? action) in ChangesOfOneNode)
         {
             if (HttpMethods.Equals(request.Method, method)

@@ -57,6 +57,7 @@ public sealed partial class CSharpExampleTests(SingleNode node) : IClassFixture<
             public static Task ChargeAsync(Message message, CancellationToken stop) => null;
             public static Task ChargeAsync(Order order, MessageContext context, CancellationToken stop) => null;
             public static Task RunMyServiceAsync(object addresses) => null;
+            public static string[] ReadInvoices() => null;
             public static void Use(long offset, ReadOnlySpan<byte> payload) { }
 
             public record Order(string Id);

@@ -24,6 +24,8 @@ public sealed class PassedPathTests
     [InlineData("GET", "/v1", "unknown_path")]
     [InlineData("PUT", "/v1/slowdown", "names_no_node")]
     [InlineData("PUT", "/v1/skew", "names_no_node")]
+    [InlineData("POST", "/v1/faults", "local_only")]
+    [InlineData("POST", "/V1/Faults/7/release/", "local_only")]
     [InlineData("PUT", "/v1/isolation", "names_no_node")]
     [InlineData("DELETE", "/V1/Isolation/", "names_no_node")]
     [InlineData("POST", "/v1/time/sync", "names_no_node")]

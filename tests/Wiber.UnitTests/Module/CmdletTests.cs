@@ -20,7 +20,7 @@ public sealed class CmdletTests
 
     private static readonly string[] ApprovedVerbs =
     [
-        "Add", "Backup", "Clear", "Complete", "Connect", "Deny", "Disconnect", "Export", "Get", "Install", "Invoke", "Limit", "Measure", "Move", "New",
+        "Add", "Assert", "Backup", "Clear", "Complete", "Connect", "Deny", "Disconnect", "Export", "Get", "Install", "Invoke", "Limit", "Measure", "Move", "New",
         "Optimize", "Receive", "Register", "Remove", "Reset", "Restart", "Restore", "Resume", "Revoke", "Send", "Set", "Show", "Start",
         "Stop", "Suspend", "Sync", "Test", "Uninstall", "Unregister", "Update", "Wait",
     ];
@@ -57,7 +57,7 @@ public sealed class CmdletTests
     public void A_cmdlet_that_changes_something_can_be_asked_what_it_would_do(string name)
     {
         CmdletDescription cmdlet = Find(name);
-        bool changesNothing = cmdlet.Verb is "Get" or "Test" or "Wait" or "Show"
+        bool changesNothing = cmdlet.Verb is "Assert" or "Get" or "Test" or "Wait" or "Show"
             || cmdlet.Name is "Connect-WiberCluster" or "Disconnect-WiberCluster" or "Receive-WiberJob";
         Assert.NotEqual(changesNothing, cmdlet.SupportsShouldProcess);
     }
@@ -89,7 +89,7 @@ public sealed class CmdletTests
     {
         string[] kinds = ["String", "String[]", "Object", "Uri[]", "TimeSpan", "DateTimeOffset", "IDictionary"];
         Assert.Empty(Find(name).Parameters
-            .Where(each => kinds.Contains(each.TypeName) && each.Name is not ("Path" or "FilePath" or "OutFile" or "InputObject"))
+            .Where(each => kinds.Contains(each.TypeName) && each.Name is not ("Path" or "FilePath" or "OutFile" or "Timeline" or "InputObject"))
             .Where(each => (name, each.Name) is not ("Backup-WiberCluster", "From"))
             .Where(each => !Has(name, each, "ArgumentCompleter") && !Has(name, each, "ValidateSet"))
             .Select(each => each.Name));

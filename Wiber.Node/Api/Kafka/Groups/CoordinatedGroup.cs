@@ -101,6 +101,18 @@ internal sealed partial class CoordinatedGroup
             .Select(member => (ReportSilence.ClassicKey(member.Id), member.InheritedMs!.Value + Math.Max(0, nowMs - member.HeardMs))),
     ];
 
+    /// <summary>Makes the members join again, as a change of a subscription would. Returns false if a rebalance is in progress.</summary>
+    public bool RequestRebalance(long nowMs)
+    {
+        bool isStable = Phase == CoordinatedPhase.Stable;
+        if (isStable)
+        {
+            Begin(nowMs);
+        }
+
+        return isStable;
+    }
+
     /// <summary>A member says that it lives.</summary>
     public KafkaError Beat(HeartbeatRequest request, long nowMs)
     {

@@ -31,7 +31,7 @@ public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
     [Fact]
     public void Only_these_classes_act_without_a_token() => Assert.Equal(
         [
-            "DeadCauseScan", "DelayedMessages", "GroupCoordinator", "MemberChanges", "PeerTokensEndpoint", "ProducerIds",
+            "DeadCauseScan", "DelayedMessages", "GroupCoordinator", "MemberChanges", "MemberEviction", "PeerTokensEndpoint", "ProducerIds",
 
             // It deletes the older values of a key that an admitted publish has replaced, as compaction would.
             "Publisher",

@@ -262,6 +262,20 @@ public sealed class OpenApiAnswerTests(SingleNode node) : IClassFixture<SingleNo
         await CheckAsync("GET /openapi.json", "/openapi.json", 200);
     }
 
+    [Fact]
+    public async Task Faults_answer_as_the_document_says()
+    {
+        await CheckAsync("POST /v1/topics/{topic}/messages", "/v1/topics/faulty/messages", 200, """{"payload":"a"}""");
+        await CheckAsync("POST /v1/faults", "/v1/faults", 400, """{"kind":"LooseAck"}""");
+        await CheckAsync("POST /v1/faults", "/v1/faults", 404, """{"kind":"LoseAck","topic":"falty"}""");
+        JsonElement added = await CheckAsync("POST /v1/faults", "/v1/faults", 200, """{"kind":"Delay","topic":"faulty","at":1,"delayMs":1}""");
+        await CheckAsync("POST /v1/topics/{topic}/messages", "/v1/topics/faulty/messages", 200, """{"payload":"b"}""");
+        await CheckAsync("POST /v1/faults/{id}/release", $"/v1/faults/{added.GetProperty("rules")[0].GetProperty("id")}/release", 200, """{"error":"e"}""");
+        Assert.Equal(1, (await CheckAsync("GET /v1/faults", "/v1/faults?events=true", 200)).GetProperty("events").GetArrayLength());
+        await CheckAsync("GET /v1/status", "/v1/status", 200);
+        await CheckAsync("DELETE /v1/faults", "/v1/faults", 200);
+    }
+
     /// <summary>Asks, and holds the answer against the document; of a problem the operation must tell, too.</summary>
     private async Task<JsonElement> CheckAsync(
         string route, string address, int status, string? body = null, HttpContent? content = null)

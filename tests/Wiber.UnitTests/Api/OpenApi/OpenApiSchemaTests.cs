@@ -25,6 +25,7 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
         nameof(Schedule), "NewSchedule", "ScheduleList", "UsageDocument", "QuotaChange", "QuotaRelease", "JobSelection", "QueueLimit",
         "JobLine", "JobLinePage", "QueueHistory", "QueueHour",
         nameof(WaitRequest), nameof(WaitResponse), nameof(TokenRotation), nameof(RotatedToken), "RewindResponse",
+        "Fault", "FaultRecord",
     ];
 
     // What nodes send and the client library does not read.

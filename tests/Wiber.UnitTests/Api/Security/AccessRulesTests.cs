@@ -124,7 +124,7 @@ public sealed partial class AccessRulesTests(GuardedNode node) : IClassFixture<G
         "POST /v1/groups/{group}/commits" or "POST /v1/groups/{group}/attempts" => ApiRole.Write,
         "POST /v1/groups/{group}/jobs/cancel" or "POST /v1/groups/{group}/jobs/retry" => ApiRole.Write,
         "POST /v1/groups/{group}/jobs/status" => ApiRole.Monitor,
-        "GET /v1/backup" or "GET /v1/tokens" or "GET /v1/clients" or "GET /v1/nodes/{id}/log" => ApiRole.Admin,
+        "GET /v1/backup" or "GET /v1/tokens" or "GET /v1/clients" or "GET /v1/faults" or "GET /v1/nodes/{id}/log" => ApiRole.Admin,
         _ when route.StartsWith("GET ", StringComparison.Ordinal) => ApiRole.Monitor,
         _ when route.Contains("/members/", StringComparison.Ordinal) => ApiRole.Write,
         _ when route.Contains("/schedules/", StringComparison.Ordinal) => ApiRole.Write,

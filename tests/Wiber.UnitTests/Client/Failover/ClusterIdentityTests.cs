@@ -100,6 +100,17 @@ public sealed class ClusterIdentityTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Without_discovery_a_client_stays_on_the_address_that_it_was_given()
+    {
+        using var client = new WiberClient([_n1.Uri], Stopped with { Discovery = false });
+
+        await client.GetStatusAsync(_n1.Uri);
+        await client.GetStatusAsync(_n2.Uri);
+
+        Assert.Empty(_n2.Requests);
+    }
+
+    [Fact]
     public async Task The_requests_of_the_client_are_eligible_for_the_fast_path()
     {
         using var client = new WiberClient([_n1.Uri], Options with { Token = "" });
