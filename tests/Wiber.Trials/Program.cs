@@ -43,6 +43,7 @@ return args switch
         await HostedWorker.RunAsync(folder, worker, mode, parallel),
     ["delays", .. var rest] => await DelaysTrial.RunAsync(messages: Number(rest, 1_000)),
     ["test-clusters", .. var rest] => await TestClustersTrial.RunAsync(times: Number(rest, 20)),
+    ["fault-tests", .. var rest] => await FaultTestsTrial.RunAsync(rounds: Number(rest, 10)),
     ["starts", .. { Length: > 0 } folders] => await StartsTrial.RunAsync(folders),
     ["upgrade", var before, var after] => await UpgradeTrial.RunAsync(before, after),
     ["archive", .. var rest] => await ArchiveTrial.RunAsync(
@@ -134,6 +135,7 @@ static int Usage()
           latencies              clocks agree within 5 ms, a stopped leader exits in 2 s, an isolated one steps down in 5 s, and a
                                  rolling restart pauses publishers for at most 5 s
           test-clusters [TIMES]  clusters of Wiber.Client.Testing, TIMES (20) and one to begin with: each within a second
+          fault-tests [ROUNDS]   application tests on a shared cluster, each within 2 s, and verdicts on 10,000 and 100,000 messages
           starts FOLDER ...      builds of the programs, in turns: a cluster's start, its memory, and how long commands take
           upgrade OLD NEW        500 messages/s; the nodes, which run program OLD, are replaced by NEW one by one;
                                  then Kafka clients write and read
