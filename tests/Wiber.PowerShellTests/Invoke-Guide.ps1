@@ -168,7 +168,7 @@ $comparedBy = [ordered]@{
     '^recovery: (\S+backup: |the request)' = 'RecoveryGuideTests'
     '^security: denied '                   = 'DocumentedAuditTests'
     '^services: (\{"|2027-01$)'            = 'ServiceTests'
-    '^testing: Describing '                = 'Testing.Tests.ps1'
+    '^testing: orders: '                   = 'Testing.Tests.ps1'
 }
 
 # The commands whose plain numbers differ between runs.

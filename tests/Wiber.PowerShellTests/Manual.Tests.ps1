@@ -67,14 +67,15 @@ Describe 'The README' -Tag NotOnWine {
         "$output" | Should -Not -Match '\b(group|member|lag|partition|offset)'
     }
 
-    It 'has a Pester scenario that passes' {
-        (Get-GuideBlock ../../README.md)[1] | Set-Content "$TestDrive/Readme.Tests.ps1"
+    It 'has a Pester scenario that finds its bug' {
+        (Get-GuideBlock ../../README.md)[1] -replace '-Timeout 2s', '-Timeout 10s' | Set-Content "$TestDrive/Readme.Tests.ps1"
         $output = Invoke-PowerShell -NonInteractive @"
             Import-Module '$(Get-ModulePath)', '$((Get-Module Pester).Path)'
-            `$result = Invoke-Pester '$TestDrive/Readme.Tests.ps1' -PassThru
-            "`$(`$result.Result) `$(`$result.PassedCount)"
+            Set-Location '$TestDrive'
+            `$result = Invoke-Pester Readme.Tests.ps1 -PassThru
+            ("`$(`$result.Failed.ErrorRecord)" -split '\n')[0]
 "@
-        $output[-1] | Should -Be 'Passed 1' -Because "$output"
+        $output[-1] | Should -Be (Get-GuideBlock ../../README.md text)[0].Trim() -Because "$output"
     }
 
     It 'has a block for other shells that runs' {

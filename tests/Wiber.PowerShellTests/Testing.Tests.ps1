@@ -5,15 +5,16 @@ BeforeAll {
 }
 
 Describe 'The recipe of the manual' {
-    It 'starts a cluster, kills its leader on order, and leaves nothing behind; fails if messages are missing' {
+    It 'finds the bug as shown, and passes with its fix' {
         $page = Get-Content (Join-Path $PSScriptRoot '..' '..' 'docs' 'guides' 'testing.md') -Raw
         $file = Join-Path $TestDrive 'Orders.Tests.ps1'
         $recipe = [regex]::Match($page, '(?s)```powershell\r?\n(BeforeAll.*?)```').Groups[1].Value
 
-        # The same test again on the same cluster, for a program that sends too few messages.
-        $lossy = $recipe.Substring($recipe.IndexOf('Describe')) -creplace 'orders', 'lossy' -replace '1\.\.200', '1..3' -replace '30s', '1s'
+        # On a busy machine, a short timeout would repeat other orders too.
+        $recipe = $recipe.Replace('-Timeout 2s', '-Timeout 10s')
+        $fixed = $recipe.Substring($recipe.IndexOf('Describe')).Replace('orders $order', 'orders $order -Id $order')
         $examples = [regex]::Matches($page, '(?s)```powershell\r?\n(Describe.*?)```').ForEach({ $_.Groups[1].Value })
-        Set-Content $file @($recipe; $examples; $lossy)
+        Set-Content $file @($recipe; $fixed; $examples)
 
         # Where Install-PSResource puts modules, they are found by name.
         $pester = (Get-Module Pester).Path
@@ -21,14 +22,15 @@ Describe 'The recipe of the manual' {
             `$env:PSModulePath = '$(Get-ModuleSearchPath)'
             `$ProgressPreference = 'SilentlyContinue'
             Import-Module '$pester'
+            Set-Location '$TestDrive'
             `$result = Invoke-Pester '$file' -PassThru -Output Detailed
-            "passed `$(`$result.PassedCount) failed `$(`$result.FailedCount): `$(`$result.Failed.ErrorRecord)"
+            "passed `$(`$result.PassedCount) failed `$(`$result.FailedCount): `$(`$result.Failed.ErrorRecord)" -replace '\s+', ' '
 "@
-        $said[-1] | Should -Match '^passed 4 failed 1: only [0-3] lossy arrived' -Because ($said -join "`n")
+        $said[-1] | Should -Match '^passed 4 failed 1: orders: ' -Because ($said -join "`n")
 
-        $shown = [regex]::Match($page, '(?s)```text(.*?)…').Groups[1].Value -replace '\s+', ' '
+        $shown = [regex]::Match($page, '(?s)```text(.*?)Timeline').Groups[1].Value -replace '[\d.]+ s ' -replace '\s+', ' '
         $shown | Should -Not -BeNullOrEmpty
-        "$said" -replace '\e\[[\d;]*m' -replace '\s+', ' ' | Should -Match ([regex]::Escape($shown))
+        $said[-1] -replace '[\d.]+ s ' | Should -Match ([regex]::Escape($shown))
     }
 }
 
