@@ -75,6 +75,9 @@ internal readonly record struct ClusterFeature(int Since)
     /// <summary>An id is stored with the checksum of its payload, see <see cref="Model.MessagePlace"/>.</summary>
     public static ClusterFeature IdChecksums => new(ClusterVersion.DeadlineReasons);
 
+    /// <summary>The end of a worker's session, and a replay, change a bounded number of the jobs in memory.</summary>
+    public static ClusterFeature BoundedReturns => new(ClusterVersion.DeadlineReasons);
+
     /// <summary>A queue counts its done and dead jobs per hour.</summary>
     public static ClusterFeature QueueHistory => new(ClusterVersion.JobConditions);
 

@@ -6,6 +6,7 @@ using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Quotas;
 using Wiber.Node.Api.Watching;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -78,6 +79,20 @@ internal sealed class LogProposer(
     /// <exception cref="ProblemException">It was rejected or not applied, or the outcome is unknown.</exception>
     public Task<ApplyOutcome> ProposeAsync(BrokerCommand command, Caller caller) =>
         _fence.RunAsync(command, () => AdmitAndAppendAsync(command, caller));
+
+    /// <summary>Repeats a command until it is complete, so that other entries are applied between its parts.</summary>
+    /// <inheritdoc cref="ProposeAsync(BrokerCommand, Caller)"/>
+    public async Task<GroupOutcome> CompleteAsync(GroupCommand command, HttpRequest request)
+    {
+        GroupOutcome outcome;
+        do
+        {
+            outcome = (await ProposeAsync(command, request)).Group!;
+        }
+        while (outcome.Status == GroupStatus.Incomplete);
+
+        return outcome;
+    }
 
     /// <summary>Proposes a change of the cluster's members and waits for its result.</summary>
     /// <exception cref="ProblemException">It was rejected.</exception>

@@ -64,7 +64,7 @@ internal sealed class GroupMembersEndpoint(
             await gate.ConfirmQueueAsync(group, context.RequestAborted);
         }
 
-        GroupOutcome outcome = (await proposer.ProposeAsync(join, context.Request)).Group!;
+        GroupOutcome outcome = await proposer.CompleteAsync(join, context.Request);
         if (outcome.Status != GroupStatus.Joined)
         {
             throw new ProblemException(GroupProblems.Of(outcome.Status, group, member));
@@ -113,7 +113,7 @@ internal sealed class GroupMembersEndpoint(
         long joinedAt = Query.Number(context.Request, "joinedAt", 0, long.MaxValue) ?? 0;
         leadership.Require(context.Request);
         var leave = new LeaveGroup(group, member, new LogIndex((ulong)joinedAt), LeaveReason.Left);
-        GroupOutcome outcome = (await proposer.ProposeAsync(leave, context.Request)).Group!;
+        GroupOutcome outcome = await proposer.CompleteAsync(leave, context.Request);
         if (outcome.Status is GroupStatus.Fenced)
         {
             throw new ProblemException(GroupProblems.Of(outcome.Status, group, member));

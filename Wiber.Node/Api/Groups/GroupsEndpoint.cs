@@ -165,13 +165,7 @@ internal sealed class GroupsEndpoint(
             throw new ProblemException(rejection);
         }
 
-        GroupOutcome outcome;
-        do
-        {
-            outcome = (await proposer.ProposeAsync(reset, context.Request)).Group!;
-        }
-        while (outcome.Status == GroupStatus.ResetIncomplete);
-
+        GroupOutcome outcome = await proposer.CompleteAsync(reset, context.Request);
         if (outcome.Status != GroupStatus.Reset)
         {
             Problem problem = GroupProblems.Of(outcome.Status, group);

@@ -14,8 +14,12 @@ internal sealed class GroupSessionWatch(MessageBroker broker, GroupSessions sess
     private const int ActiveIntervalMs = GroupSessions.LookIntervalMs;
     private const int IdleIntervalMs = 1_000;
 
+    /// <summary>While the jobs of a lost worker return to their queue, a part in each round.</summary>
+    private const int ReturningIntervalMs = 5;
+
     private IReadOnlyList<LeaveGroup> _leaves = [];
     private ProposalBatch _removal = new();
+    private bool _isReturning;
 
     /// <summary>A longer gap between two rounds counts as a pause of the process.</summary>
     public static TimeSpan PauseMax { get; } = TimeSpan.FromMilliseconds(4 * ActiveIntervalMs);
@@ -27,7 +31,13 @@ internal sealed class GroupSessionWatch(MessageBroker broker, GroupSessions sess
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
         IReadOnlyList<LeaveGroup> expired = FindExpired();
-        IntervalMs = sessions.Count + broker.Groups.Silence.Count > 0 ? ActiveIntervalMs : IdleIntervalMs;
+        int intervalMs = sessions.Count + broker.Groups.Silence.Count > 0 ? ActiveIntervalMs : IdleIntervalMs;
+        if (_removal.IsCompleted)
+        {
+            _isReturning = _removal.Results.Any(result => result.Outcome?.Group?.Status == GroupStatus.Incomplete);
+        }
+
+        IntervalMs = _isReturning ? ReturningIntervalMs : intervalMs;
         if (_removal.IsCompleted)
         {
             LogRemoved();

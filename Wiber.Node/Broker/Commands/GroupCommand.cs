@@ -92,6 +92,9 @@ internal sealed record JoinGroup(
 /// <param name="Reason">Why.</param>
 internal sealed record LeaveGroup(string Group, string Member, LogIndex JoinedAt, LeaveReason Reason) : GroupCommand(Group)
 {
+    /// <summary>Whether it returns all jobs at once, as a part of another entry, which cannot be repeated. It is not encoded.</summary>
+    public bool IsWhole { get; init; }
+
     public override bool IsValid =>
         base.IsValid && GroupName.IsPlain(Member) && Enum.IsDefined(Reason);
 

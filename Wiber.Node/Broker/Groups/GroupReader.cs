@@ -58,7 +58,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
 
     public MemberAssignment? FindAssignment(string group, string member)
     {
-        if (table.Find(group) is not { } found || found.FindMember(member) is not { } foundMember)
+        if (table.Find(group) is not { } found || found.FindMember(member) is not { IsLeaving: false } foundMember)
         {
             return null;
         }

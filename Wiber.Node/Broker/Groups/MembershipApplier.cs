@@ -27,7 +27,11 @@ internal sealed class MembershipApplier(GroupStep step)
         GroupEdit edit = Open(group, command.IsQueue);
         if (command.IsQueue)
         {
-            JobEngine.OnMemberLeft(step, edit, command.Member, hasCrashed: true);
+            if (!JobEngine.OnMemberLeft(step, edit, command.Member, hasCrashed: true, isWhole: false))
+            {
+                return KeepLeaving(edit, command.Member);
+            }
+
             new OffsetApplier(step).StartQueue(edit, subscription, command.StartsAtLatest);
         }
 
@@ -90,8 +94,12 @@ internal sealed class MembershipApplier(GroupStep step)
             return refusal;
         }
 
-        JobEngine.OnMemberLeft(step, edit, command.Member, hasCrashed: command.Reason == LeaveReason.Expired);
         edit.Group.Queue?.LastLeave = (step.At.Value, command.Reason);
+        if (!JobEngine.OnMemberLeft(step, edit, command.Member, hasCrashed: command.Reason == LeaveReason.Expired, command.IsWhole))
+        {
+            return KeepLeaving(edit, command.Member);
+        }
+
         if (edit.Group is { HasKafkaMembers: true, Members.Count: 1 })
         {
             edit.SetClassic(ClassicGroup.Vacated with { UsedUs = step.TimestampUs });
@@ -151,6 +159,14 @@ internal sealed class MembershipApplier(GroupStep step)
         GroupOutcome outcome = GroupStep.Done(edit, GroupStatus.PauseSet);
         step.RemoveIfVoid(group);
         return outcome;
+    }
+
+    /// <summary>Ends the session at once, because a worker takes any successful response as proof that it holds all its jobs.</summary>
+    private GroupOutcome KeepLeaving(GroupEdit edit, string member)
+    {
+        edit.Put(edit.Group.FindMember(member)! with { Topics = [] });
+        edit.Rebalance(step.Topics);
+        return GroupStep.Done(edit, GroupStatus.Incomplete);
     }
 
     private GroupStatus? FindKindRefusal(ConsumerGroup group, bool isQueue, string[] subscription, int newPartitions = 0)

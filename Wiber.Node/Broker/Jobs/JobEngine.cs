@@ -31,9 +31,9 @@ internal sealed class JobEngine(IGroupState groups)
     public static GroupOutcome Reset(GroupStep step, GroupEdit edit, ResetOffsets command) =>
         new SteeringApplier(step).Reset(edit, command);
 
-    /// <inheritdoc cref="QueueApplier.ReleaseAll"/>
-    public static void OnMemberLeft(GroupStep step, GroupEdit edit, string member, bool hasCrashed) =>
-        QueueApplier.ReleaseAll(LegacyJobs.OpenLedger(step, edit), member, hasCrashed);
+    /// <inheritdoc cref="QueueApplier.Release"/>
+    public static bool OnMemberLeft(GroupStep step, GroupEdit edit, string member, bool hasCrashed, bool isWhole) =>
+        QueueApplier.Release(LegacyJobs.OpenLedger(step, edit), member, hasCrashed, isWhole);
 
     /// <summary>Restarts the wait clock if a policy turns the deadline on, because the ticks of an earlier deadline are still stored.</summary>
     public static void OnDeclaring(GroupStep step, GroupEdit edit, StoredPolicy policy)

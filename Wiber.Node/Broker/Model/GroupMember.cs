@@ -23,6 +23,9 @@ internal sealed record GroupMember(
     /// <summary>Null unless the member is a KIP-848 consumer.</summary>
     public KafkaMember? Kafka { get; init; }
 
+    /// <summary>Whether its session has ended, and it stays, without a subscription, only until its jobs are returned.</summary>
+    public bool IsLeaving => Topics.Count == 0 && Kafka is null;
+
     /// <summary>Whether the partitions of a KIP-848 consumer have changed since its epoch began.</summary>
     public bool IsReconciling => Kafka is { Epoch: > 0 } && Kafka.Epoch != AssignedGeneration;
 }

@@ -165,7 +165,7 @@ internal sealed class CommandApplier(AppliedState state)
     {
         IEnumerable<GroupCommand> members = state.Groups.ListSessions()
             .Where(member => member.JoinedAt <= restoredTo)
-            .Select(member => new LeaveGroup(member.Group, member.Member, member.JoinedAt, LeaveReason.Left));
+            .Select(member => new LeaveGroup(member.Group, member.Member, member.JoinedAt, LeaveReason.Left) { IsWhole = true });
         IEnumerable<GroupCommand> kafkaMembers = state.Groups.ListClassic()
             .Order(StringComparer.Ordinal)
             .Select(group => new RemoveClassicMembers(

@@ -151,7 +151,7 @@ internal sealed class TopicApplier(AppliedState state)
         ulong? digest = null;
         foreach (SessionMember worker in state.Groups.ListSessions().Where(member => queues.Contains(member.Group)))
         {
-            var leave = new LeaveGroup(worker.Group, worker.Member, worker.JoinedAt, LeaveReason.Left);
+            var leave = new LeaveGroup(worker.Group, worker.Member, worker.JoinedAt, LeaveReason.Left) { IsWhole = true };
             digest = LogHash.Mix(
                 digest ?? 0, state.Groups.Apply(leave, entry.Index, state.Changes.Groups, entry.Header.TimestampUs).Digest);
         }

@@ -62,7 +62,7 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
             world.Tally.Add(outcome.Group is { } group ? $"resets: {group.Status}"
                 : RunLink.IsIn(outcome.OpenBatch()) ? $"children: {outcome.Status}"
                 : "delayed jobs");
-            if (outcome.Group is { Status: var status } && (status != GroupStatus.ResetIncomplete || world.Chance(50)))
+            if (outcome.Group is { Status: var status } && (status != GroupStatus.Incomplete || world.Chance(50)))
             {
                 (_reset, _stopsUntilUs) = (null, 0);
             }

@@ -88,8 +88,8 @@ internal enum GroupStatus
     /// <summary><c>SteerJobs</c>, <c>DeclareQueue</c> or <c>LimitQueue</c> was applied.</summary>
     Steered = 9,
 
-    /// <summary>The reset of a queue has changed as many rows as one entry may. Repeat it.</summary>
-    ResetIncomplete = 10,
+    /// <summary>A reset, leave or join has changed as many jobs as one entry may. Repeat it.</summary>
+    Incomplete = 10,
 
     /// <summary>There is no such group.</summary>
     UnknownGroup = 20,

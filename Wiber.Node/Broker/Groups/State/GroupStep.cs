@@ -62,7 +62,7 @@ internal sealed class GroupStep(GroupTable table, ITopicPartitions topics, LogIn
         [NotNullWhen(false)] out GroupOutcome? refusal)
     {
         ConsumerGroup? group = Table.Find(command.Group);
-        if (Table.FindMemberProblem(command.Group, name, joinedAt) is { } status)
+        if (Table.FindMemberProblem(command.Group, name, joinedAt, mayBeLeaving: command is LeaveGroup) is { } status)
         {
             edit = null;
             refusal = Refuse(command, status) with { Generation = group?.Generation ?? 0 };

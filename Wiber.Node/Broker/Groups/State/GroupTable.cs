@@ -105,9 +105,10 @@ internal sealed class GroupTable
     /// <param name="group">The group's name.</param>
     /// <param name="member">The member's name.</param>
     /// <param name="joinedAt">Which member of that name; zero for whichever it is.</param>
-    public GroupStatus? FindMemberProblem(string group, string member, LogIndex joinedAt) =>
+    /// <param name="mayBeLeaving">Whether a member counts whose session has ended.</param>
+    public GroupStatus? FindMemberProblem(string group, string member, LogIndex joinedAt, bool mayBeLeaving = false) =>
         Find(group) is not { } found ? GroupStatus.UnknownGroup
-        : found.FindMember(member) is not { } foundMember ? GroupStatus.UnknownMember
+        : found.FindMember(member) is not { } foundMember || (foundMember.IsLeaving && !mayBeLeaving) ? GroupStatus.UnknownMember
         : joinedAt != LogIndex.Zero && joinedAt != foundMember.JoinedAt ? GroupStatus.Fenced
         : null;
 

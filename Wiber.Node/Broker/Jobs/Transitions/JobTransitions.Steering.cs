@@ -139,8 +139,9 @@ internal sealed partial class JobTransitions
     {
         for (long end; budget > 0 && (end = Touch(partition)) > offset;)
         {
-            bool hasRows = ListRows(new JobId(partition, offset), end, JobRows.All).Any();
-            var first = new JobId(partition, hasRows ? Math.Max(offset, end - Bounds.RowsPerEntry) : offset);
+            int loaded = Step.Table.Supports(ClusterFeature.BoundedReturns) ? Queue.FindInPartition(partition)?.Count ?? 0 : 0;
+            bool needsWindow = loaded > Bounds.RowsPerEntry || ListRows(new JobId(partition, offset), end, JobRows.All).Any();
+            var first = new JobId(partition, needsWindow ? Math.Max(offset, end - Bounds.RowsPerEntry) : offset);
             JobId[] rows = [.. ListRows(first, end, JobRows.All).Select(
                 row => row.Id with { Offset = Math.Max(row.Id.Offset, first.Offset) })];
             foreach (JobId id in rows.Concat(ListInMemory(partition, first.Offset, end)))
@@ -154,7 +155,7 @@ internal sealed partial class JobTransitions
             RestartDeadlines(partition);
             NoteForRuns(first, end);
             SetHorizon(partition, Math.Min(first.Offset, Queue.FindHorizon(partition)!.Value));
-            budget -= rows.Length + 1;
+            budget -= rows.Length + 1 + Math.Max(0, loaded - (Queue.FindInPartition(partition)?.Count ?? 0));
         }
 
         return budget;

@@ -298,9 +298,7 @@ internal sealed partial class JobTransitions(GroupStep step, GroupEdit edit) : J
     /// <summary>Reads memory when the enumeration starts.</summary>
     private IEnumerable<JobId> ListInMemory(TopicPartition partition, long from, long to)
     {
-        foreach (Job job in Queue.FindInPartition(partition)?
-            .TakeWhile(job => job.Id.Offset < to)
-            .Where(job => job.Id.Offset >= from).ToArray() ?? [])
+        foreach (JobSpan job in Queue.List(new JobId(partition, from), []).TakeWhile(job => job.Id.Offset < to).ToArray())
         {
             yield return job.Id;
         }

@@ -4,6 +4,7 @@ using Wiber.Node.Broker.Jobs.Legacy;
 using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Clock;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.Jobs.Transitions;
 
@@ -33,26 +34,30 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
         return GroupStep.Done(edit, GroupStatus.Exchanged) with { Queue = outcome };
     }
 
-    /// <summary>Returns the jobs of a member whose session has ended to the queue.</summary>
-    public static void ReleaseAll(JobLedger ledger, string member, bool hasCrashed)
+    /// <summary>Returns the jobs of a member whose session has ended to the queue, oldest lease first.</summary>
+    /// <returns>False if jobs are left for another entry.</returns>
+    public static bool Release(JobLedger ledger, string member, bool hasCrashed, bool isWhole)
     {
         (GroupStep step, GroupEdit edit) = (ledger.Step, ledger.Edit);
-
-        // The order within a lease is not stored, and the log hash depends on the order of changes.
-        if (edit.Group.Queue?.FindHeld(member)?.OrderBy(job => job.State.Sequence).ToArray() is not { } jobs)
+        if (edit.Group.Queue?.FindHeld(member) is not { } held)
         {
-            return;
+            return true;
         }
 
-        foreach (Job job in jobs)
+        // The order within a lease is not stored, and the log hash depends on the order of changes. So a lease is returned whole.
+        int max = isWhole || !step.Table.Supports(ClusterFeature.BoundedReturns) ? held.Count : step.Table.Bounds.RowsPerEntry;
+        LogIndex last = held.Take(max).Max(job => job.State.Lease);
+        bool wasOnlyJob = held.Count == 1 && edit.Group.FindMember(member)?.IsLeaving != true;
+        foreach (Job job in held.TakeWhile(job => job.State.Lease <= last).OrderBy(job => job.State.Sequence).ToArray())
         {
             JobState state = hasCrashed
-                ? ledger.CountCrash(job.State, Attribute(job.State.Details, step, edit, member), wasOnlyJob: jobs.Length == 1)
+                ? ledger.CountCrash(job.State, Attribute(job.State.Details, step, edit, member), wasOnlyJob)
                 : job.State;
             ledger.Return(job, state with { Phase = JobPhase.Waiting, TimeUs = step.TimestampUs });
         }
 
         ledger.Complete();
+        return held.Count == 0;
     }
 
     /// <summary>Records where and when a job failed, because the member is usually gone before a user looks.</summary>

@@ -65,7 +65,7 @@ internal sealed class SteeringApplier(GroupStep step)
         }
 
         jobs.Complete();
-        return GroupStep.Done(edit, budget > 0 ? GroupStatus.Reset : GroupStatus.ResetIncomplete);
+        return GroupStep.Done(edit, budget > 0 ? GroupStatus.Reset : GroupStatus.Incomplete);
     }
 
     /// <summary>Applies a command of the leader's background work.</summary>

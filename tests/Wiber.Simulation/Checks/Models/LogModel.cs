@@ -96,7 +96,7 @@ internal sealed class LogModel
             outcome.Status == expected.Status,
             $"{who}: entry {outcome.Entry.Index} came to {outcome.Status} and not to {expected.Status}");
         Check.That(
-            (outcome.Group?.Status is GroupStatus.ResetIncomplete ? GroupStatus.Reset : outcome.Group?.Status) == expected.Group,
+            outcome.Group?.Status == expected.Group || (outcome.Group?.Status, expected.Group) is (GroupStatus.Incomplete, GroupStatus.Reset),
             $"{who}: entry {outcome.Entry.Index} came to {outcome.Group?.Status} and not to {expected.Group}");
         Check.That(
             outcome.Transaction?.Status == expected.Transaction,

@@ -26,6 +26,9 @@ internal sealed partial class QueueModel(ModelTopics topics)
 
     private readonly Dictionary<string, LogIndex> _members = new(StringComparer.Ordinal);
 
+    /// <summary>The members whose session has ended, and that still hold jobs.</summary>
+    private readonly HashSet<string> _leaving = new(StringComparer.Ordinal);
+
     private readonly Dictionary<JobId, ModelJob> _all = [];
 
     /// <summary>The unfinished jobs, in log order.</summary>
@@ -88,7 +91,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
         GroupStatus status = command switch
         {
             JoinGroup join => Join(index, join.Member),
-            LeaveGroup leave => FindRefusal(leave.Member, leave.JoinedAt)
+            LeaveGroup leave => FindRefusal(leave.Member, leave.JoinedAt, mayBeLeaving: true)
                 ?? Leave(leave.Member, leave.Reason == LeaveReason.Expired),
             PauseGroup pause => _exists ? Pause(pause.IsPaused) : GroupStatus.UnknownGroup,
             ExchangeJobs exchange => FindRefusal(exchange.Member, exchange.JoinedAt) ?? Exchange(index, exchange),
@@ -111,7 +114,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
         if (_policy is not null && topics.Find(_policy.Topic) is null)
         {
             _policy = null;
-            Array.ForEach(_members.Keys.ToArray(), member => Leave(member, hasCrashed: false));
+            Array.ForEach(_members.Keys.ToArray(), member => Leave(member, hasCrashed: false, isWhole: true));
         }
 
         Check.That(Groups.Jobs.FindPolicy(Name) == _policy, $"the queue does not have its declared policy after entry {index}");
@@ -295,29 +298,43 @@ internal sealed partial class QueueModel(ModelTopics topics)
         return GroupStatus.Steered;
     }
 
-    private GroupStatus? FindRefusal(string member, LogIndex joinedAt) =>
+    private GroupStatus? FindRefusal(string member, LogIndex joinedAt, bool mayBeLeaving = false) =>
         !_exists ? GroupStatus.UnknownGroup
-        : !_members.TryGetValue(member, out LogIndex current) ? GroupStatus.UnknownMember
+        : !_members.TryGetValue(member, out LogIndex current) || (_leaving.Contains(member) && !mayBeLeaving) ? GroupStatus.UnknownMember
         : current != joinedAt ? GroupStatus.Fenced
         : null;
 
     private GroupStatus Join(LogIndex index, string member)
     {
-        Leave(member, hasCrashed: true);
+        if (Leave(member, hasCrashed: true) == GroupStatus.Incomplete)
+        {
+            return GroupStatus.Incomplete;
+        }
+
         _members[member] = index;
         WasJoined = true;
         return GroupStatus.Joined;
     }
 
-    private GroupStatus Leave(string member, bool hasCrashed)
+    /// <summary>An entry returns the oldest leases, until it has used its budget.</summary>
+    private GroupStatus Leave(string member, bool hasCrashed, bool isWhole = false)
     {
-        _members.Remove(member);
-        bool isAttributable = _jobs.Count(job => job.Holder == member) == 1;
-        foreach (ModelJob job in _jobs.Where(job => job.Holder == member))
+        ModelJob[] held = [.. _jobs.Where(job => job.Holder == member).OrderBy(job => job.Lease)];
+        bool isAttributable = !_leaving.Remove(member) && held.Length == 1;
+        LogIndex? last = held.Take(isWhole ? held.Length : Groups.Bounds.RowsPerEntry).LastOrDefault()?.Lease;
+        ModelJob[] returned = [.. held.Where(job => job.Lease <= last)];
+        foreach (ModelJob job in returned)
         {
             job.Release(isAttempt: hasCrashed && job.IsStarted && isAttributable);
         }
 
+        if (returned.Length < held.Length)
+        {
+            _leaving.Add(member);
+            return GroupStatus.Incomplete;
+        }
+
+        _members.Remove(member);
         return GroupStatus.Left;
     }
 

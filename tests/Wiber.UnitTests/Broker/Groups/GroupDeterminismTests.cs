@@ -126,7 +126,7 @@ public sealed class GroupDeterminismTests : IDisposable
 
         // A reset needs several entries only with more rows than this workload has. JobModelTests lowers that bound.
         Assert.Equal(
-            [GroupStatus.ResetIncomplete], Enum.GetValues<GroupStatus>().Where(status => status < GroupStatus.TooManyGroups).Except(seen));
+            [GroupStatus.Incomplete], Enum.GetValues<GroupStatus>().Where(status => status < GroupStatus.TooManyGroups).Except(seen));
 
         static IEnumerable<GroupStatus> SeeAll(int seed)
         {

@@ -34,7 +34,7 @@ internal sealed class JobBench : IDisposable
 
     private ExchangeJobs Poll => new(ModelWorld.Queue, Worker, LogIndex.Zero, _after) { UsesPolicy = true };
 
-    public void Join() => Node.Apply(new JoinGroup(ModelWorld.Queue, Worker, "", 10_000, [ModelWorld.Topic]) { IsQueue = true });
+    public void Join() => Node.Complete(new JoinGroup(ModelWorld.Queue, Worker, "", 10_000, [ModelWorld.Topic]) { IsQueue = true });
 
     public void Alter(Func<StoredPolicy, StoredPolicy> change) =>
         Node.Apply(new DeclareQueue(ModelWorld.Queue, change(Node.Broker.Jobs.FindPolicy(ModelWorld.Queue)!)));
@@ -83,7 +83,7 @@ internal sealed class JobBench : IDisposable
 
     public QueueOutlook Foresee() => Node.Broker.Jobs.Foresee(Poll with { Max = 1 }, new(Node.WallUs), out _)!;
 
-    public void ExpireSession() => Node.Apply(new LeaveGroup(ModelWorld.Queue, Worker, LogIndex.Zero, LeaveReason.Expired));
+    public void ExpireSession() => Node.Complete(new LeaveGroup(ModelWorld.Queue, Worker, LogIndex.Zero, LeaveReason.Expired));
 
     public void Scan(int count) => Send(Poll with
     {
@@ -116,9 +116,9 @@ internal sealed class JobBench : IDisposable
 
     public void Reset(long offset, bool skips = false)
     {
-        Node.Apply(new LeaveGroup(ModelWorld.Queue, Worker, LogIndex.Zero, LeaveReason.Left));
+        Node.Complete(new LeaveGroup(ModelWorld.Queue, Worker, LogIndex.Zero, LeaveReason.Left));
         var reset = new ResetOffsets(ModelWorld.Queue, [new PartitionOffset(new(Topic.Number, 0), offset)]) { SkipsJobs = skips };
-        while (Node.Apply(reset).Group!.Status == GroupStatus.ResetIncomplete)
+        while (Node.Apply(reset).Group!.Status == GroupStatus.Incomplete)
         {
             Node.AdvanceCheckpoint();
         }

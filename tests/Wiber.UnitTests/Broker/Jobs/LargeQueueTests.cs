@@ -1,5 +1,6 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
@@ -31,7 +32,7 @@ public sealed class LargeQueueTests : IDisposable
         if (isScanned)
         {
             _bench.LeaseAll();
-            _bench.Node.Apply(new LeaveGroup(ModelWorld.Queue, "w", LogIndex.Zero, LeaveReason.Left));
+            _bench.Node.Complete(new LeaveGroup(ModelWorld.Queue, "w", LogIndex.Zero, LeaveReason.Left));
         }
 
         _bench.Node.Empty(_bench.Topic);
@@ -60,6 +61,55 @@ public sealed class LargeQueueTests : IDisposable
         Array.ForEach(keys[endedAtOnce..], key => bench.Report(JobResultKind.Removed, key));
         Assert.Equal(4, bench.Counts.Totals.Cancelled);
         Assert.Equal(string.Join(' ', keys[endedAtOnce..].Select(key => $"new-{key}")), bench.LeaseAll());
+    }
+
+    [Theory]
+    [InlineData(ClusterVersion.JobConditions, false, 1)]
+    [InlineData(ClusterVersion.Newest, false, 3)]
+    [InlineData(ClusterVersion.Newest, true, 3)]
+    public void The_jobs_of_a_lost_worker_return_lease_by_lease_after_its_session_has_ended(int version, bool rejoins, int entries)
+    {
+        using var bench = new JobBench(version, rowsPerEntry: 2);
+        foreach (string[] lease in (string[][])[["a", "b", "c"], ["d", "e"], ["f"]])
+        {
+            Array.ForEach(lease, name => bench.Start(name));
+            bench.LeaseAll();
+        }
+
+        GroupCommand command = rejoins
+            ? new JoinGroup(ModelWorld.Queue, "w", "", 10_000, [ModelWorld.Topic]) { IsQueue = true }
+            : new LeaveGroup(ModelWorld.Queue, "w", LogIndex.Zero, LeaveReason.Expired);
+        var running = new List<long>();
+        while (bench.Node.Apply(command).Group!.Status == GroupStatus.Incomplete)
+        {
+            running.Add(bench.Counts.Running);
+            var poll = new ExchangeJobs(ModelWorld.Queue, "w", LogIndex.Zero, LogIndex.Zero) { Max = 1 };
+            Assert.Equal(GroupStatus.UnknownMember, bench.Node.Apply(poll).Group!.Status);
+            Assert.Null(bench.Node.Broker.Groups.FindAssignment(ModelWorld.Queue, "w"));
+        }
+
+        Assert.Equal(((long[])[3, 1])[..(entries - 1)], running);
+        Assert.Equal((0, 6), (bench.Counts.Running, bench.Counts.Waiting));
+        Assert.All("abcdef", name => Assert.Equal(1, bench.Find($"{name}").State!.Value.Details.Crashes));
+    }
+
+    [Theory]
+    [InlineData(ClusterVersion.JobConditions, 1)]
+    [InlineData(ClusterVersion.Newest, 5)]
+    public void A_replay_counts_the_jobs_in_memory_against_its_budget(int version, int entries)
+    {
+        using var bench = new JobBench(version, rowsPerEntry: 2);
+        string[] names = [.. Enumerable.Range(0, 9).Select(i => $"{i}")];
+        Array.ForEach(names, name => bench.Start(name));
+        bench.Scan(names.Length);
+        bench.ExpireSession();
+        int before = bench.Node.Log.Count;
+
+        bench.Node.Complete(new ResetOffsets(ModelWorld.Queue, [new PartitionOffset(new(bench.Topic.Number, 0), 0)]));
+
+        Assert.InRange(bench.Node.Log.Count - before, entries, entries + (entries / 5));
+        bench.Join();
+        Assert.Equal(names, bench.LeaseAll().Split(' '));
     }
 
     [Fact]

@@ -45,7 +45,7 @@ internal sealed class EntryBudget
             $"entry {entry.Index} ({command?.GetType().Name}) reads {reads} and writes {writes} rows, with a budget of {jobs} jobs");
     }
 
-    /// <summary>A worker that leaves returns its jobs, and so do the workers of a backup.</summary>
+    /// <summary>A worker that leaves returns whole leases, and the workers of a backup return all their jobs.</summary>
     private long CountNamed(BrokerCommand command) => command switch
     {
         ExchangeJobs exchange => exchange.Results.Sum(result => result.Count) + exchange.Failures.Count + exchange.Max

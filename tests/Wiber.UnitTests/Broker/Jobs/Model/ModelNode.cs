@@ -6,6 +6,7 @@ using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -60,6 +61,20 @@ internal sealed class ModelNode : IClockSource, IDisposable
     public long MonotonicUs => WallUs;
 
     public ApplyOutcome Apply(BrokerCommand command) => Apply(Log.AppendCommand(command));
+
+    /// <summary>Repeats a command until it is complete. The state between its entries must survive a restart.</summary>
+    public GroupOutcome Complete(GroupCommand command)
+    {
+        GroupOutcome outcome;
+        while ((outcome = Apply(command).Group!).Status == GroupStatus.Incomplete)
+        {
+            AdvanceCheckpoint();
+            AdvanceCheckpoint();
+            Restart();
+        }
+
+        return outcome;
+    }
 
     public ApplyOutcome Publish(string topic, int partition, params TestMessage[] messages) =>
         Apply(Log.AppendBatch(topic, partition, producerId: 0, sequence: 0, messages));

@@ -84,7 +84,7 @@ internal sealed class ModelWorld : IDisposable
 
     public GroupOutcome Apply(GroupCommand command, GroupStatus expected)
     {
-        GroupOutcome outcome = Node.Apply(command).Group!;
+        GroupOutcome outcome = Node.Complete(command);
         Assert.Equal(expected, outcome.Status);
         return outcome;
     }
