@@ -11,7 +11,9 @@ namespace Wiber.Client.Consuming.Queues;
 internal sealed class JobStatusReader(WiberClient client, string queue)
 {
     private const int SeparateReadsMax = 16;
+    private const int LongWaitMs = 500;
 
+    private readonly long _startedMs = client.Time.NowMs();
     private volatile bool _isShared;
     private volatile bool _readsSeparately;
     private volatile JobPage? _lastPoll;
@@ -94,7 +96,9 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
     private async Task<IReadOnlyList<QueueJob>?> TryShareAsync(
         JobRange job, bool includesOutput, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        JobPage? page = await client.SharedJobPolls.TryWaitAsync(queue, job, includesOutput, timeout, cancellationToken).ConfigureAwait(false);
+        bool isLong = client.Time.NowMs() - _startedMs >= LongWaitMs;
+        JobPage? page = await client.SharedJobPolls.TryWaitAsync(queue, job, includesOutput, timeout, isLong, cancellationToken)
+            .ConfigureAwait(false);
         _lastPoll = page;
         return page?.Jobs;
     }

@@ -27,21 +27,26 @@ internal sealed class SharedJobPolls(WiberClient client)
     /// <summary>A read costs the node a description of each job, so the timeout rises by 1 ms for each wait, up to this value.</summary>
     private const int CrowdedTimeoutMsMax = 1_000;
 
-    private readonly Dictionary<(string Queue, bool IncludesOutput), Watch> _watches = [];
+    /// <summary>With this many waits, long ones move to a second watch, so that they can neither fill nor slow the poll of new ones.</summary>
+    private const int OverflowCount = 100;
+
+    private readonly Dictionary<WatchKey, Watch> _watches = [];
 
     /// <summary>Returns a page with the job when it has ended or fails, or after the timeout. Returns null if it cannot be shared.</summary>
     /// <exception cref="WiberApiException">The cluster is unavailable.</exception>
     public async Task<JobPage?> TryWaitAsync(
-        string queue, JobRange job, bool includesOutput, TimeSpan timeout, CancellationToken cancellationToken)
+        string queue, JobRange job, bool includesOutput, TimeSpan timeout, bool isLong, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         var waiter = new Waiter(job);
         Watch? watch;
         lock (_watches)
         {
-            if (!_watches.TryGetValue((queue, includesOutput), out watch))
+            var key = new WatchKey(queue, includesOutput, IsOverflow: false);
+            key = key with { IsOverflow = isLong && _watches.GetValueOrDefault(key)?.Waiters.Count >= OverflowCount };
+            if (!_watches.TryGetValue(key, out watch))
             {
-                _watches[(queue, includesOutput)] = watch = new Watch(queue, includesOutput);
+                _watches[key] = watch = new Watch(key);
             }
 
             waiter.Node = watch.Waiters.AddLast(waiter);
@@ -91,7 +96,7 @@ internal sealed class SharedJobPolls(WiberClient client)
         }
         else if (watch is { PollCount: 0, Waiters.Count: 0 })
         {
-            _watches.Remove((watch.Queue, watch.IncludesOutput));
+            _watches.Remove(watch.Key);
         }
     }
 
@@ -141,7 +146,7 @@ internal sealed class SharedJobPolls(WiberClient client)
         }
 
         JobPage page = await client.WatchJobsAsync(
-            watch.Queue, Array.ConvertAll(waiters, each => each.Job), watch.Id, TimeSpan.FromMilliseconds(PollMs), watch.IncludesOutput)
+            watch.Key.Queue, Array.ConvertAll(waiters, each => each.Job), watch.Id, TimeSpan.FromMilliseconds(PollMs), watch.Key.IncludesOutput)
             .ConfigureAwait(false);
         Deliver(page, page.Indexes!.Select(index => waiters[index]));
     }
@@ -184,7 +189,7 @@ internal sealed class SharedJobPolls(WiberClient client)
             for (int next = 0; next < waiters.Length;)
             {
                 JobRange[] jobs = [.. waiters.Skip(next).Take(WiberClient.JobsPerRequest).Select(each => each.Job)];
-                JobPage page = await client.ReadJobsAsync(watch.Queue, jobs, TimeSpan.Zero, watch.IncludesOutput, CancellationToken.None)
+                JobPage page = await client.ReadJobsAsync(watch.Key.Queue, jobs, TimeSpan.Zero, watch.Key.IncludesOutput, CancellationToken.None)
                     .ConfigureAwait(false);
                 Deliver(page, waiters.Skip(next));
                 next += page.Jobs.Count;
@@ -214,12 +219,12 @@ internal sealed class SharedJobPolls(WiberClient client)
         public LinkedListNode<Waiter>? Node { get; set; }
     }
 
-    /// <summary>The waits for one queue. It exists while it has a wait or a poll.</summary>
-    private sealed class Watch(string queue, bool includesOutput)
-    {
-        public string Queue => queue;
+    private readonly record struct WatchKey(string Queue, bool IncludesOutput, bool IsOverflow);
 
-        public bool IncludesOutput => includesOutput;
+    /// <summary>The waits for one queue. It exists while it has a wait or a poll.</summary>
+    private sealed class Watch(WatchKey key)
+    {
+        public WatchKey Key => key;
 
         public string Id { get; } = Guid.NewGuid().ToString("N");
 

@@ -165,7 +165,7 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
         JobRange[] jobs = await StartAsync(2);
         await using FakeApiNode proxy = await StartProxyAsync();
         using var reader = new WiberClient([proxy.Uri], LongTimeouts.Client);
-        Task<JobPage?> WaitAsync(JobRange job) => reader.SharedJobPolls.TryWaitAsync(_queue, job, false, 5 * Minute, _deadline.Token);
+        Task<JobPage?> WaitAsync(JobRange job) => reader.SharedJobPolls.TryWaitAsync(_queue, job, false, 5 * Minute, false, _deadline.Token);
 
         Task<JobPage?> first = WaitAsync(jobs[0]);
         await ScriptedGroupNode.WaitAsync(() => _requests.Any(path => path.Contains("watch=", StringComparison.Ordinal)), "the poll");
@@ -174,6 +174,22 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
 
         Assert.True(await second is { Jobs: [{ Offset: 1, State: "cancelled" }] });
         Assert.False(first.IsCompleted);
+    }
+
+    [Fact]
+    public async Task A_new_wait_needs_no_timeout_beside_more_long_waits_than_a_poll_holds()
+    {
+        JobRange[] jobs = await StartAsync(WiberClient.JobsPerRequest + 2);
+        Task<JobPage?> WaitAsync(JobRange job, bool isLong) =>
+            _client.SharedJobPolls.TryWaitAsync(_queue, job, false, 5 * Minute, isLong, _deadline.Token);
+
+        Task<JobPage?>[] others = [.. jobs[..^1].Select(job => WaitAsync(job, isLong: true))];
+        Task<JobPage?> last = WaitAsync(jobs[^1], isLong: false);
+        await _client.CancelJobsAsync(_queue, [jobs[^1]]);
+        Assert.Equal("cancelled", (await last)!.Jobs[0].State);
+
+        await _client.CancelJobsAsync(_queue, [jobs[^2]]);
+        Assert.Equal("cancelled", (await others[^1])!.Jobs[0].State);
     }
 
     [Fact]
@@ -206,7 +222,7 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
         using var reader = new WiberClient([proxy.Uri], new() { CallTimeout = TimeSpan.FromSeconds(3) });
 
         JobPage?[] pages = await Task.WhenAll(
-            jobs.Select(job => reader.SharedJobPolls.TryWaitAsync(_queue, job, false, TimeSpan.Zero, _deadline.Token)));
+            jobs.Select(job => reader.SharedJobPolls.TryWaitAsync(_queue, job, false, TimeSpan.Zero, false, _deadline.Token)));
 
         Assert.Null(pages[0]);
     }
