@@ -60,6 +60,15 @@ internal sealed class OrderedFetch(
         bool isComplete = feed.IsCaughtUp;
         feed.Dispose();
         using MemoryUse answer = limits.HoldAnswer(Caller.Of(context.Request), messages.Select(each => each.Message));
+
+        // The binary format cannot mark a message as late.
+        if (EncodedListAnswer.IsWanted(context.Request) && !messages.Exists(each => each.IsLate))
+        {
+            await EncodedListAnswer.WriteAsync(
+                context.Response, messages.ConvertAll(each => each.Message), json => WriteEnd(json, next, history, isComplete, held));
+            return;
+        }
+
         await MessageListAnswer.WriteAsync(
             context.Response,
             messages,

@@ -22,7 +22,7 @@ namespace Wiber.Node.Api.Reading;
 /// <remarks>
 /// Returns <c>{"messages": [...], "nextOffset", "endOffset", "cursor", "history", "complete", "before"}</c>; resume with
 /// <c>cursor</c>. A client that accepts <see cref="StoredMessageFrame.MediaType"/> receives the messages in their stored format,
-/// except in timestamp order. Errors: 307 not_leader (with consistency=leader), 400 invalid_topic, invalid_argument, 404
+/// unless one is late. Errors: 307 not_leader (with consistency=leader), 400 invalid_topic, invalid_argument, 404
 /// unknown_topic, unknown_partition, 410 unknown_position, 503 no_leader, overloaded, not_ready.
 /// </remarks>
 internal sealed class FetchEndpoint(

@@ -6,6 +6,9 @@ namespace Wiber.Client.Reading;
 
 internal sealed partial class TopicReader
 {
+    /// <summary>For each page, the node first reads and sorts again the 1,000 messages that the previous page held back.</summary>
+    private const int OrderedFetchLimit = 5_000;
+
     private static readonly TimeSpan OrderedPause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
@@ -19,7 +22,7 @@ internal sealed partial class TopicReader
     {
         var barrier = new ReadBarrier();
         TopicPosition end = (await FetchAsync(new(FetchStart.Latest, 1), barrier, cancellationToken).ConfigureAwait(false)).GetPosition();
-        await using PageReader pages = OpenPages(barrier, cancellationToken);
+        await using PageReader pages = OpenPages(barrier, cancellationToken, OrderedFetchLimit);
         long lastProgress = _time.NowMs();
         while (true)
         {

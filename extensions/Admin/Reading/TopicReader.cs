@@ -159,10 +159,10 @@ internal sealed partial class TopicReader(IMessageSource source, Action<string> 
         (source as ClusterSource)?.FetchPageAsync(page with { Barrier = barrier }, isFollowing: barrier is null, cancellationToken)
         ?? source.FetchAsync(page.Start, page.Limit, cancellationToken);
 
-    private PageReader OpenPages(ReadBarrier? barrier, CancellationToken cancellationToken) => new(
+    private PageReader OpenPages(ReadBarrier? barrier, CancellationToken cancellationToken, int messages = FetchLimit) => new(
         (page, token) => FetchAsync(page, barrier, token),
         (source as ClusterSource)?.PageDuration ?? TransferSizer.Target,
-        FetchLimit,
+        messages,
         readers: 1,
         _time,
         cancellationToken);

@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 using Wiber.Client.Reading;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
@@ -57,6 +58,27 @@ public sealed class OrderedReadTests(SingleNode node) : IClassFixture<SingleNode
         {
             Assert.Equal(streamed, await ReadPagesAsync(topic, query, limit));
         }
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1_000)]
+    public async Task A_binary_page_has_the_order_and_the_late_marks_of_a_stream(int windowMs)
+    {
+        string topic = await FillAsync(partitions: 3);
+        Message[] streamed = [.. (await ReadEventsAsync(topic, $"order=timestamp&windowMs={windowMs}", null, Count))
+            .Select(each => JsonSerializer.Deserialize(each.Message, WiberJsonContext.Default.Message)!)];
+        using var request = new HttpRequestMessage(
+            HttpMethod.Get, $"/v1/topics/{topic}/messages?from=earliest&limit={Count}&order=timestamp&windowMs={windowMs}");
+        request.Headers.Add("Accept", $"{StoredMessageFrame.MediaType};runs=true, application/json");
+
+        using HttpResponseMessage response = await node.Http.SendAsync(request);
+
+        IReadOnlyList<Message> read = WiberClient.ReadMessages(topic, await response.Content.ReadAsByteArrayAsync()).Messages;
+        Assert.Equal(streamed.Select(Describe), read.Select(Describe));
+        Assert.Equal(read.All(each => each.Late is null), response.Content.Headers.ContentType!.MediaType == StoredMessageFrame.MediaType);
+
+        static string Describe(Message each) => $"{each.Partition} {each.Offset} {each.Id} {each.Hlc} {each.CorrectedTimestamp:o} {each.Late}";
     }
 
     [Fact]
