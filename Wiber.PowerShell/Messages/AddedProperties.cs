@@ -9,9 +9,16 @@ internal static class AddedProperties
     /// <summary>Returns the added properties, except those that providers, remoting and Get-Date add.</summary>
     public static IEnumerable<PSPropertyInfo> Of(object? value) => value is null or string or ValueType
         ? []
-        : PSObject.AsPSObject(value).Properties.Where(each =>
+        : ExtendedOf(PSObject.AsPSObject(value)).Where(each =>
             each is (PSNoteProperty or PSScriptProperty or PSAliasProperty or PSCodeProperty) and { IsInstance: true }
             && each.Name is not (['P', 'S', ..] or "ReadCount" or "UnixStat" or "RunspaceId" or "DisplayHint"));
+
+    /// <summary>
+    /// Returns the properties that are not adapted from the base object. Enumerating PSObject.Properties takes twice as long, because
+    /// it attaches five member sets to each object.
+    /// </summary>
+    public static IEnumerable<PSPropertyInfo> ExtendedOf(PSObject value) =>
+        ((PSMemberSet)value.Members[PSObject.ExtendedMemberSetName]).Properties;
 
     /// <exception cref="CommandException">The value has an added property, or is text whose JSON was edited.</exception>
     public static void RequireNone(object? value)

@@ -11,27 +11,23 @@ namespace Wiber.PowerShell.Messages;
 [TypeConverter(typeof(Converter))]
 internal sealed class JsonPayload : ICloneable
 {
-    /// <summary>Gives a custom object, or those in an array, this base object. An array gets a ToString method.</summary>
-    public static object? From(object? value) => value switch
-    {
-        PSObject { BaseObject: PSCustomObject } custom => CopyProperties(custom, new PSObject(new JsonPayload())),
-        object?[] items => JsonText.Attach(new PSObject(Array.ConvertAll(items, From))),
-        _ => value,
-    };
+    /// <summary>The stored text, if this is a whole payload. It is not public, because PowerShell would list it as a property.</summary>
+    internal string? Source { get; set; }
 
     public override string ToString() => JsonText.Of(PSObject.AsPSObject(this));
 
     /// <summary>PSObject.Copy adds the properties.</summary>
     object ICloneable.Clone() => new JsonPayload();
 
-    private static PSObject CopyProperties(PSObject source, PSObject target)
+    private static PSObject ToCustom(PSObject source)
     {
+        var custom = new PSObject();
         foreach (PSPropertyInfo property in source.Properties)
         {
-            target.Properties.Add(property);
+            custom.Properties.Add(property);
         }
 
-        return target;
+        return custom;
     }
 
     /// <summary>
@@ -43,7 +39,7 @@ internal sealed class JsonPayload : ICloneable
 
         public override object? ConvertTo(ITypeDescriptorContext? context, CultureInfo? culture, object? value, Type destinationType) =>
             LanguagePrimitives.ConvertTo(
-                destinationType == typeof(char[]) ? $"{value}" : CopyProperties(PSObject.AsPSObject(value), new PSObject()),
+                destinationType == typeof(char[]) ? $"{value}" : ToCustom(PSObject.AsPSObject(value)),
                 destinationType,
                 culture);
     }

@@ -25,11 +25,13 @@ internal static class JsonText
     /// <summary>Records the text of a whole payload.</summary>
     public static object? AttachSource(object? payload, string text)
     {
-        // This also copies an array, so that empty ones are not the same instance.
-        payload = JsonPayload.From(payload);
-        if (Argument.Base(payload) is (JsonPayload or ICollection) and var plain)
+        if (Argument.Base(payload) is JsonPayload custom)
         {
-            Sources.Add(plain, text);
+            custom.Source = text;
+        }
+        else if (Argument.Base(payload) is ICollection collection)
+        {
+            Sources.Add(collection, text);
         }
 
         return payload;
@@ -39,7 +41,8 @@ internal static class JsonText
     {
         object plain = value.BaseObject is PSCustomObject ? value : value.BaseObject;
         string current = Write(plain);
-        if (!Sources.TryGetValue(plain, out string? source) || source == current)
+        string? source = (plain as JsonPayload)?.Source;
+        if ((source is null && !Sources.TryGetValue(plain, out source)) || source == current)
         {
             return current;
         }

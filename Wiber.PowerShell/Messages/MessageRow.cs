@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Management.Automation;
+using System.Text.RegularExpressions;
 using Wiber.Client.Api;
 using Wiber.PowerShell.Parameters;
 
@@ -9,7 +10,7 @@ namespace Wiber.PowerShell.Messages;
 /// An object with properties: one that says itself what goes with its payload, such as a message or a row of a table with a column
 /// Payload, or one that is a payload as a whole. In the header of a table people also write "Content-Type" and "Key ".
 /// </summary>
-internal sealed class MessageRow
+internal sealed partial class MessageRow
 {
     private const string PayloadName = "Payload";
 
@@ -49,27 +50,31 @@ internal sealed class MessageRow
     private readonly PSObject _whole;
 
     /// <summary>The properties of a custom object, such as a row of a table; null for another one, which may have costly ones.</summary>
-    private readonly Dictionary<string, PSPropertyInfo>? _cells;
+    private readonly (string Name, PSPropertyInfo Property)[]? _cells;
 
     private MessageRow(PSObject whole)
     {
         _whole = whole;
         if (whole.BaseObject is PSCustomObject)
         {
-            _cells = new Dictionary<string, PSPropertyInfo>(StringComparer.OrdinalIgnoreCase);
-            foreach (PSPropertyInfo property in whole.Properties)
+            Properties = ObjectWriter.ListProperties(whole);
+            _cells = Array.ConvertAll(Properties, property => (property.Name, property));
+            for (int i = 0; i < _cells.Length; i++)
             {
                 // Names that differ only in their spelling must not merge.
-                string name = FindPart(property.Name) is { } part && whole.Properties[part] is null && !_cells.ContainsKey(part)
-                    ? part
-                    : property.Name;
-                _cells[name] = property;
+                if (FindPart(_cells[i].Name) is { } part && whole.Properties[part] is null && !Has(part))
+                {
+                    _cells[i].Name = part;
+                }
             }
         }
 
         // A job has only the start of its payload.
         HasPayload = whole.BaseObject is not Jobs.WiberJob && Find(PayloadName) is not null;
     }
+
+    /// <summary>The properties of a custom object, otherwise null. Listing them is the most expensive part of sending it.</summary>
+    public PSPropertyInfo[]? Properties { get; }
 
     /// <summary>True if it says what is its payload; else it is the payload.</summary>
     public bool HasPayload { get; }
@@ -93,15 +98,15 @@ internal sealed class MessageRow
     public bool IsEmptyLine => HasPayload && IsBlank && Argument.Base(Payload) is "";
 
     /// <summary>Whether it is a row of several columns that are all empty.</summary>
-    public bool IsBlank => _cells?.Count > 1 && _cells.Values.All(cell => Argument.Base(cell.Value) is null or "") && HasOnlyBlankCells;
+    public bool IsBlank => Properties?.Length > 1 && Properties.All(cell => Argument.Base(cell.Value) is null or "") && HasOnlyBlankCells;
 
     /// <summary>Whether it is a row whose cells have at most white space. An object that has only nulls is not a row of text.</summary>
-    public bool HasOnlyBlankCells => _cells is not null
-        && _cells.Values.All(cell => Argument.Base(cell.Value) is var value && (value is null || (value is string text && text.Trim() == "")))
-        && _cells.Values.Any(cell => cell.Value is not null);
+    public bool HasOnlyBlankCells => Properties is not null
+        && Properties.All(cell => Argument.Base(cell.Value) is var value && (value is null || (value is string text && text.Trim() == "")))
+        && Properties.Any(cell => cell.Value is not null);
 
     /// <summary>The name of a single column of text; null if there are more, or it is something else.</summary>
-    public string? OnlyColumn => _cells?.Count == 1 && _cells.Values.Single() is { Value: null or string } only ? only.Name : null;
+    public string? OnlyColumn => Properties is [{ Value: null or string } only] ? only.Name : null;
 
     /// <summary>A part of the message. An empty cell says nothing.</summary>
     public object? this[string name] =>
@@ -120,7 +125,7 @@ internal sealed class MessageRow
             return AddedProperties.Of(_whole).Select(property => property.Name).Where(name => !Parts.Contains(name));
         }
 
-        IEnumerable<string> names = _cells?.Keys ?? _whole.Properties.Select(property => property.Name);
+        IEnumerable<string> names = _cells?.Select(cell => cell.Name) ?? _whole.Properties.Select(property => property.Name);
         if ((Has(nameof(Message.Topic)) && Has(nameof(Message.Offset)))
             || _whole.TypeNames[0].Contains($"Selected.{typeof(WiberMessage).Namespace}.Wiber", StringComparison.Ordinal))
         {
@@ -139,9 +144,23 @@ internal sealed class MessageRow
     /// <summary>The part that a name means with spaces and hyphens; null if it means none.</summary>
     private static string? FindPart(string written)
     {
-        string plain = string.Concat(written.Where(each => !char.IsWhiteSpace(each) && each is not ('-' or '_')));
+        string plain = Separators().Replace(written, "");
         return plain.Length < written.Length && Parts.Contains(plain) ? plain : null;
     }
 
-    private PSPropertyInfo? Find(string name) => _cells is null ? _whole.Properties[name] : _cells.GetValueOrDefault(name);
+    [GeneratedRegex(@"[\s_-]")]
+    private static partial Regex Separators();
+
+    private PSPropertyInfo? Find(string name)
+    {
+        foreach ((string cell, PSPropertyInfo property) in _cells ?? [])
+        {
+            if (cell.Equals(name, StringComparison.OrdinalIgnoreCase))
+            {
+                return property;
+            }
+        }
+
+        return _cells is null ? _whole.Properties[name] : null;
+    }
 }

@@ -36,13 +36,13 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
     /// Makes a message: of a message a copy, of an object with a property Payload what its properties say, else of a payload.
     /// </summary>
     /// <param name="input">The object.</param>
+    /// <param name="row">The result of <see cref="MessageRow.Of"/> for the object.</param>
     /// <param name="given">What was given for parts of it; that goes before what the object says.</param>
     /// <param name="topic">The destination, or null if the command has no such parameter.</param>
     /// <exception cref="CommandException">No message can be made of it.</exception>
     /// <returns>The message; null for an empty line of a table.</returns>
-    public OutgoingMessage? Make(object? input, MessageArguments given, string? topic)
+    public OutgoingMessage? Make(object? input, MessageRow? row, MessageArguments given, string? topic)
     {
-        MessageRow? row = MessageRow.Of(input);
         if (row?.IsEmptyLine is true)
         {
             return null;
@@ -78,7 +78,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
         }
 
         Message? stored = (Argument.Base(input) as WiberMessage)?.Stored;
-        parts = parts with { Clock = parts.Timestamp == stored?.ClientTimestamp ? stored?.GetClock() : null };
+        parts = stored is not null && parts.Timestamp == stored.ClientTimestamp ? parts with { Clock = stored.GetClock() } : parts;
         bool keepsType = given.TryGet(nameof(Message.ContentType), out _);
         if (isReplaced || (stored is not null && !hasSamePayload))
         {
@@ -103,7 +103,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
         if (row?.HasPayload is not true)
         {
             RequireColumns(row?.OnlyColumn, input, "use -Payload { $_ }");
-            return RequireDecoded(WithPayload(parts, input), input, "use -Payload { $_ }");
+            return RequireDecoded(WithPayload(parts, input, row), input, "use -Payload { $_ }");
         }
 
         if (row[ConditionArgument.Parameter] is not null && !given.TryGet(ConditionArgument.Parameter, out _))
@@ -230,7 +230,10 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
         }
 
         RequireColumns(row?.OnlyColumn, input, "pass it as a hashtable");
-        OutgoingMessage job = WithPayload(ReadParts(row: null, IsPiped ? arguments.For(input) : arguments), input);
+        OutgoingMessage parts = ReadParts(row: null, IsPiped ? arguments.For(input) : arguments);
+
+        // A script block may have added a property.
+        OutgoingMessage job = WithPayload(parts, input, arguments.Scripts.Count == 0 ? row : null);
 
         // A received payload may be the arguments of a call.
         if (IsPiped && row is not null && Argument.Base(input) is not JsonPayload)
@@ -354,14 +357,14 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
             $"\"{value}\" is not a valid timestamp", "Specify ClientTimestamp as a timestamp such as 2026-01-31T12:00:00Z.", value),
     };
 
-    private OutgoingMessage WithPayload(OutgoingMessage parts, object? payload)
+    private OutgoingMessage WithPayload(OutgoingMessage parts, object? payload, MessageRow? ofPayload = null)
     {
         if (payloads.IsNull(payload))
         {
             return parts with { IsPayloadNull = true };
         }
 
-        (byte[] bytes, string? contentType, string? types) = payloads.Write(payload);
+        (byte[] bytes, string? contentType, string? types) = payloads.Write(payload, ofPayload?.Properties);
         if (PayloadForm.IsJson(contentType) && parts.ContentType is { } declared && !PayloadForm.IsJson(declared)
             && Argument.Base(payload) is not bool)
         {
@@ -382,7 +385,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
         bool isMisread = IsPiped
             && (((isText || PayloadForm.IsJson(message.ContentType)) && message.Payload.Span.IndexOf("\uFFFD"u8) >= 0)
                 || (isText && message.Payload.Span.Contains((byte)0))
-                || ((string?[])[message.Key, message.Sender, message.Recipient]).Any(text => text?.Contains('\uFFFD') is true));
+                || $"{message.Key}{message.Sender}{message.Recipient}".Contains('\uFFFD'));
         return !isMisread ? message : throw CommandException.InvalidArgument(
             "the text has U+FFFD or U+0000, as when a file is read with the wrong encoding; read it with -Encoding ansi, unicode or a "
             + $"code page such as 1252. To send it unchanged, {remedy}",

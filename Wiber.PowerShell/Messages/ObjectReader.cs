@@ -1,3 +1,4 @@
+using System.Collections.Frozen;
 using System.Globalization;
 using System.Management.Automation;
 using System.Numerics;
@@ -14,17 +15,19 @@ internal static class ObjectReader
     private const int DoubleDigits = 15;
 
     /// <summary>The members that every object has, so that no property can have these names.</summary>
-    private static readonly string[] ReservedNames = ["PSObject", "PSBase", "PSAdapted", "PSExtended", "PSTypeNames", "ToString"];
+    private static readonly FrozenSet<string> ReservedNames = FrozenSet.Create(
+        StringComparer.OrdinalIgnoreCase, "PSObject", "PSBase", "PSAdapted", "PSExtended", "PSTypeNames", "ToString");
 
     /// <summary>Reads JSON. An object becomes a custom object, or a hashtable if properties cannot have its names.</summary>
     /// <param name="json">The value.</param>
     /// <param name="types">Its <see cref="PayloadTypes"/>. They are ignored where they do not fit the value.</param>
+    /// <param name="isPayload">Whether an object, or each one in an array, is a <see cref="JsonPayload"/>.</param>
     /// <returns>The value, or an <see cref="InvalidJson"/> if it has a duplicate name or an unpaired surrogate.</returns>
-    public static object? Read(JsonElement json, JsonElement types = default)
+    public static object? Read(JsonElement json, JsonElement types = default, bool isPayload = false)
     {
         try
         {
-            return ReadValue(json, types);
+            return ReadValue(json, types, isPayload);
         }
         catch (InvalidOperationException error)
         {
@@ -73,17 +76,17 @@ internal static class ObjectReader
         return time.Kind == DateTimeKind.Utc ? time.ToLocalTime() : time;
     }
 
-    public static bool IsPropertyName(string name) =>
-        name.Length > 0 && !ReservedNames.Contains(name, StringComparer.OrdinalIgnoreCase);
+    public static bool IsPropertyName(string name) => name.Length > 0 && !ReservedNames.Contains(name);
 
     /// <summary>Whether a date begins with two short numbers, which may follow a weekday.</summary>
     private static bool CanSwapDayAndMonth(string text) =>
         Regex.IsMatch(text, @"^(?:[^0-9]*[0-9]{1,2}[./-] ?|\s*[0-9]{1,2} +)[0-9]{1,2}(?![0-9])");
 
-    private static object? ReadValue(JsonElement json, JsonElement types) => json.ValueKind switch
+    private static object? ReadValue(JsonElement json, JsonElement types, bool isPayload) => json.ValueKind switch
     {
-        JsonValueKind.Object => ReadObject(json, types),
-        JsonValueKind.Array => ReadArray(json, types),
+        JsonValueKind.Object => ReadObject(json, types, isPayload),
+        JsonValueKind.Array when isPayload => JsonText.Attach(new PSObject(ReadArray(json, types, isPayload))),
+        JsonValueKind.Array => ReadArray(json, types, isPayload),
         JsonValueKind.String => ReadString(json.GetString()!, types),
         JsonValueKind.Number => ReadNumber(json),
         JsonValueKind.True => true,
@@ -91,35 +94,52 @@ internal static class ObjectReader
         _ => null,
     };
 
-    private static object?[] ReadArray(JsonElement json, JsonElement types)
+    private static object?[] ReadArray(JsonElement json, JsonElement types, bool isPayload)
     {
-        JsonElement[] items =
+        JsonElement[] itemTypes =
             types.ValueKind == JsonValueKind.Array && types.GetArrayLength() > 0 ? [.. types.EnumerateArray()] : [default];
-        return [.. json.EnumerateArray().Select((item, index) => ReadValue(item, items[Math.Min(index, items.Length - 1)]))];
+
+        // Members are attached to an instance, so even empty arrays must not share one.
+        object?[] items = new object?[json.GetArrayLength()];
+        int index = 0;
+        foreach (JsonElement item in json.EnumerateArray())
+        {
+            items[index] = ReadValue(item, itemTypes[Math.Min(index, itemTypes.Length - 1)], isPayload);
+            index++;
+        }
+
+        return items;
     }
 
-    private static object ReadObject(JsonElement json, JsonElement types)
+    private static object ReadObject(JsonElement json, JsonElement types, bool isPayload)
     {
         Dictionary<string, JsonElement>? declared = types.ValueKind != JsonValueKind.Object
             ? null
             : types.EnumerateObject().DistinctBy(each => each.Name).ToDictionary(each => each.Name, each => each.Value);
-        (string Name, object? Value)[] members =
-            [.. json.EnumerateObject().Select(each => (each.Name, ReadValue(each.Value, declared?.GetValueOrDefault(each.Name) ?? default)))];
         bool isHashtable =
             declared?.GetValueOrDefault("") is { ValueKind: JsonValueKind.String } own && own.ValueEquals(PayloadTypes.Hashtable);
+        var members = new (string Name, object? Value)[json.GetPropertyCount()];
         var names = new HashSet<string>(members.Length, StringComparer.OrdinalIgnoreCase);
-        if (isHashtable || !Array.TrueForAll(members, each => IsPropertyName(each.Name) && names.Add(each.Name)))
+        int index = 0;
+        foreach (JsonProperty each in json.EnumerateObject())
+        {
+            string name = each.Name;
+            members[index++] = (name, ReadValue(each.Value, declared?.GetValueOrDefault(name) ?? default, isPayload: false));
+            isHashtable |= !IsPropertyName(name) || !names.Add(name);
+        }
+
+        if (isHashtable)
         {
             return new WiberHashtable(members);
         }
 
-        var read = new PSObject();
+        PSObject read = isPayload ? new PSObject(new JsonPayload()) : new PSObject();
         foreach ((string name, object? value) in members)
         {
             read.Properties.Add(new PSNoteProperty(name, value));
         }
 
-        return JsonText.Attach(read);
+        return isPayload ? read : JsonText.Attach(read);
     }
 
     /// <summary>Returns the first type that holds the number. If none does, the nearest double keeps the digits as its text.</summary>
@@ -132,11 +152,10 @@ internal static class ObjectReader
 
         CultureInfo culture = CultureInfo.InvariantCulture;
         string text = json.GetRawText();
-        double nearest = double.Parse(text, culture);
 
         // A decimal rounds silently: it reads 1e-30 as 0.
         if (json.TryGetDecimal(out decimal exact)
-            && (exact.ToString(culture) == text || (text.Length <= DoubleDigits && exact != 0 && (double)exact == nearest)))
+            && (exact.ToString(culture) == text || (text.Length <= DoubleDigits && exact != 0 && (double)exact == json.GetDouble())))
         {
             return exact;
         }
@@ -146,6 +165,7 @@ internal static class ObjectReader
             return large;
         }
 
+        double nearest = double.Parse(text, culture);
         return nearest.ToString(culture).Equals(text, StringComparison.OrdinalIgnoreCase) ? nearest : SentText.Attach(nearest, text);
     }
 

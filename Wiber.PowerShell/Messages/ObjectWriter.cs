@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Collections;
 using System.Collections.Specialized;
 using System.Data;
@@ -13,7 +14,7 @@ using Wiber.PowerShell.Errors;
 
 namespace Wiber.PowerShell.Messages;
 
-/// <summary>Writes a PowerShell object as JSON. It writes the whole object, or rejects it.</summary>
+/// <summary>Writes a PowerShell object as JSON. It writes the whole object, or rejects it. Not thread-safe.</summary>
 /// <param name="depthMax">How many levels the object may have.</param>
 internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
 {
@@ -27,7 +28,10 @@ internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
         Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    private readonly Stack<string> _path = new();
+    private readonly ArrayBufferWriter<byte> _buffer = new();
+
+    /// <summary>A step is the name of a member, or without one the index of an item.</summary>
+    private readonly Stack<(string? Name, int Index)> _path = new();
     private readonly Stack<object> _around = new();
 
     /// <summary>Whether the methods that write a value return its <see cref="PayloadTypes"/>.</summary>
@@ -36,20 +40,34 @@ internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
     /// <summary>The size after which the JSON is incomplete. The caller must reject it, and some collections are infinite.</summary>
     public int BytesMax { get; init; } = int.MaxValue;
 
-    /// <exception cref="CommandException">JSON cannot hold the whole object.</exception>
-    public (byte[] Json, string? Types) Write(object? value)
+    /// <summary>Lists all properties. Only a custom object that was deserialized, and has lost this type name, has adapted ones.</summary>
+    public static PSPropertyInfo[] ListProperties(PSObject value)
     {
-        using var buffer = new MemoryStream();
-        string? types;
-        using (var writer = new Utf8JsonWriter(buffer, Compact))
-        {
-            types = Write(writer, value);
-        }
-
-        return (buffer.ToArray(), types);
+        bool isCustom = value.BaseObject is JsonPayload
+            || (value.BaseObject is PSCustomObject && value.TypeNames.Contains(typeof(PSCustomObject).FullName!));
+        PSPropertyInfo[] extended = isCustom ? [.. AddedProperties.ExtendedOf(value)] : [];
+        return extended.Length > 0 ? extended : [.. value.Properties];
     }
 
-    private string? Write(Utf8JsonWriter writer, object? value)
+    /// <param name="value">The object.</param>
+    /// <param name="properties">Its properties, if the caller has already listed them.</param>
+    /// <exception cref="CommandException">JSON cannot hold the whole object.</exception>
+    public (byte[] Json, string? Types) Write(object? value, PSPropertyInfo[]? properties = null)
+    {
+        // The previous object may have been rejected halfway.
+        _buffer.ResetWrittenCount();
+        _path.Clear();
+        _around.Clear();
+        string? types;
+        using (var writer = new Utf8JsonWriter(_buffer, Compact))
+        {
+            types = Write(writer, value, properties);
+        }
+
+        return (_buffer.WrittenSpan.ToArray(), types);
+    }
+
+    private string? Write(Utf8JsonWriter writer, object? value, PSPropertyInfo[]? properties = null)
     {
         object? plain = value is PSObject wrapped && wrapped.BaseObject is not PSCustomObject ? wrapped.BaseObject : value;
         OpaqueValues.RequireNoSecret(plain);
@@ -101,7 +119,7 @@ internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
             NameObjectCollectionBase or Array { Rank: > 1 } => throw Reject($"is a {plain.GetType().Name}, which is not a simple list"),
             IEnumerable many => WriteItems(writer, value, many),
             IDisposable => throw Reject($"is a {plain.GetType().Name}, which is a live resource"),
-            _ => WriteMembers(writer, ReadProperties(PSObject.AsPSObject(value))),
+            _ => WriteMembers(writer, ReadProperties(PSObject.AsPSObject(value), properties), hasUniqueNames: true),
         };
         _around.Pop();
         return types;
@@ -115,7 +133,7 @@ internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
         int i = 0;
         foreach (object? each in items)
         {
-            string? inner = WriteInner(writer, string.Create(CultureInfo.InvariantCulture, $"[{i++}]"), each);
+            string? inner = WriteInner(writer, (null, i++), each);
             types?.Add(inner);
             if (IsTooLarge(writer))
             {
@@ -127,15 +145,16 @@ internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
         return types is null ? null : PayloadTypes.OfItems(types);
     }
 
-    private string? WriteMembers(Utf8JsonWriter writer, IEnumerable<(string Name, object? Value)> members, bool isHashtable = false)
+    private string? WriteMembers(
+        Utf8JsonWriter writer, IEnumerable<(string Name, object? Value)> members, bool isHashtable = false, bool hasUniqueNames = false)
     {
         List<(string, string?)>? types = DescribesTypes ? [] : null;
-        var names = new HashSet<string>(StringComparer.Ordinal);
+        HashSet<string>? names = hasUniqueNames ? null : new(StringComparer.Ordinal);
         writer.WriteStartObject();
         foreach ((string name, object? value) in members)
         {
-            writer.WritePropertyName(names.Add(name) ? WholeText.Require(name, "name") : throw Reject($"has the name \"{name}\" twice"));
-            string? inner = WriteInner(writer, $".{name}", value);
+            writer.WritePropertyName(names?.Add(name) == false ? throw Reject($"has the name \"{name}\" twice") : WholeText.Require(name, "name"));
+            string? inner = WriteInner(writer, (name, 0), value);
             types?.Add((name, inner));
             if (IsTooLarge(writer))
             {
@@ -147,9 +166,9 @@ internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
         return types is null ? null : PayloadTypes.OfProperties(types, isHashtable);
     }
 
-    private string? WriteInner(Utf8JsonWriter writer, string place, object? value)
+    private string? WriteInner(Utf8JsonWriter writer, (string? Name, int Index) step, object? value)
     {
-        _path.Push(place);
+        _path.Push(step);
         string? types = Write(writer, value);
         _path.Pop();
         return types;
@@ -159,8 +178,11 @@ internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
 
     private bool IsTooLarge(Utf8JsonWriter writer) => writer.BytesCommitted + writer.BytesPending > BytesMax;
 
+    private string ShownPath =>
+        string.Concat(_path.Reverse().Take(ShownStepsMax).Select(step => step.Name is null ? $"[{step.Index}]" : $".{step.Name}"));
+
     private CommandException Reject(string problem) => CommandException.InvalidArgument(
-        $"the object cannot be sent whole: $_{string.Concat(_path.Reverse().Take(ShownStepsMax))}{(_path.Count > ShownStepsMax ? "…" : "")} "
+        $"the object cannot be sent whole: $_{ShownPath}{(_path.Count > ShownStepsMax ? "…" : "")} "
         + $"{problem}; choose its properties with Select-Object, or convert it to a string",
         "Send only the data that the receiver needs.");
 
@@ -185,9 +207,9 @@ internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
     private IEnumerable<(string Name, object? Value)> ReadAdded(object? value) =>
         AddedProperties.Of(value).Select(each => (each.Name, Read(each)));
 
-    private (string Name, object? Value)[] ReadProperties(PSObject value)
+    private (string Name, object? Value)[] ReadProperties(PSObject value, PSPropertyInfo[]? properties)
     {
-        (string, object?)[] members = [.. value.Properties.Where(each => each.IsGettable).Select(each => (each.Name, Read(each)))];
+        (string, object?)[] members = [.. (properties ?? ListProperties(value)).Where(each => each.IsGettable).Select(each => (each.Name, Read(each)))];
         return members.Length > 0 || value.BaseObject is PSCustomObject or JsonPayload
             ? members
             : throw Reject($"is a {value.BaseObject.GetType().Name}, which has no properties");

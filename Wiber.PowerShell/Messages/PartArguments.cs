@@ -32,10 +32,13 @@ internal static class HeaderArgument
     public static OutgoingMessage AddTo(OutgoingMessage message, object? value)
     {
         MessageHeader[] headers = Read(value);
+        if (headers.Length == 0)
+        {
+            return message;
+        }
+
         IReadOnlyDictionary<string, string> texts = MessageHeader.ToTexts(headers);
-        return headers.Length == 0 ? message
-            : texts.Count == headers.Length ? message with { Headers = texts }
-            : message with { HeaderList = headers };
+        return texts.Count == headers.Length ? message with { Headers = texts } : message with { HeaderList = headers };
     }
 
     public static MessageHeader[] Read(object? value) => Argument.Base(value) switch

@@ -33,7 +33,7 @@ internal static class PayloadReader
         try
         {
             using JsonDocument document = JsonDocument.Parse(text);
-            return JsonText.AttachSource(ObjectReader.Read(document.RootElement, types), text);
+            return JsonText.AttachSource(ObjectReader.Read(document.RootElement, types, isPayload: true), text);
         }
         catch (JsonException error)
         {

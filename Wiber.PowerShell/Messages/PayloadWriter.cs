@@ -24,6 +24,8 @@ internal sealed class PayloadWriter(bool asJson, int depthMax = ObjectWriter.Dep
     /// <summary>Media type of bytes of which nothing else is known.</summary>
     public const string BytesType = "application/octet-stream";
 
+    private ObjectWriter? _objects;
+
     /// <summary>Whether numbers and files are JSON too, and types are described, so that a handler receives the same values.</summary>
     public bool IsJob { get; init; }
 
@@ -36,8 +38,9 @@ internal sealed class PayloadWriter(bool asJson, int depthMax = ObjectWriter.Dep
     /// <summary>
     /// Returns a payload, its media type or null for text, and for a job its <see cref="PayloadTypes"/> or null.
     /// </summary>
+    /// <inheritdoc cref="ObjectWriter.Write(object, PSPropertyInfo[])" path="/param"/>
     /// <exception cref="CommandException">It is null, invalid Unicode, too large, or cannot be written whole.</exception>
-    public (byte[] Payload, string? ContentType, string? Types) Write(object? value)
+    public (byte[] Payload, string? ContentType, string? Types) Write(object? value, PSPropertyInfo[]? properties = null)
     {
         object plain = (value is PSObject wrapped && wrapped.BaseObject is not PSCustomObject ? wrapped.BaseObject : value)
             ?? throw CommandException.InvalidArgument(
@@ -48,12 +51,12 @@ internal sealed class PayloadWriter(bool asJson, int depthMax = ObjectWriter.Dep
         {
             written = plain switch
             {
-                _ when asJson => WriteJson(value),
+                _ when asJson => WriteJson(value, properties),
                 _ when FindBytes(plain) is { } bytes => (bytes, BytesType, null),
                 XmlNode xml => (WriteText(xml.OuterXml), XmlType, null),
                 _ => FindText(value!, plain) is { } text
                     ? (WriteText(text), null, IsJob && !IsNumber(plain) ? PayloadTypes.OfString(plain.GetType()) : null)
-                    : WriteJson(value),
+                    : WriteJson(value, properties),
             };
         }
         catch (EncoderFallbackException error)
@@ -87,10 +90,10 @@ internal sealed class PayloadWriter(bool asJson, int depthMax = ObjectWriter.Dep
         return bytes.Length == items.Length ? bytes : null;
     }
 
-    private (byte[] Payload, string? ContentType, string? Types) WriteJson(object? value)
+    private (byte[] Payload, string? ContentType, string? Types) WriteJson(object? value, PSPropertyInfo[]? properties)
     {
-        var writer = new ObjectWriter(depthMax) { DescribesTypes = IsJob, BytesMax = MessageBatchLimits.PayloadBytesMax };
-        (byte[] json, string? types) = writer.Write(value);
+        _objects ??= new ObjectWriter(depthMax) { DescribesTypes = IsJob, BytesMax = MessageBatchLimits.PayloadBytesMax };
+        (byte[] json, string? types) = _objects.Write(value, properties);
         return types is null || PayloadTypes.Fits(types) ? (json, JsonType, types) : throw CommandException.InvalidArgument(
             "the payload has too many dates or hashtables to describe their types; split it into several jobs",
             "Or convert them to strings and custom objects.");

@@ -232,7 +232,8 @@ public abstract class AnswerCommand : ClusterCommand
                 .ToDictionary(part => part.Item1, part => part.Item2));
         var template = new MessageTemplate(new PayloadWriter(asJson) { IsJob = IsJob });
         string? topic = MyInvocation.BoundParameters.GetValueOrDefault(nameof(Message.Topic)) as string;
-        return template.Make(input, MyInvocation.ExpectingInput ? given.For(input) : given, topic) is { } message
+        given = MyInvocation.ExpectingInput ? given.For(input) : given;
+        return template.Make(input, MessageRow.Of(input), given, topic) is { } message
             ? message with { Id = null }
             : null;
     }

@@ -10,6 +10,11 @@ namespace Wiber.PowerShell.Messages;
 /// </summary>
 internal sealed class SendLane : IAsyncDisposable
 {
+    /// <summary>The size of a pipeline from which a linger no longer adds noticeably to its duration.</summary>
+    private const int LingerAfterCount = 1_000;
+
+    private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(20);
+
     private readonly ConcurrentQueue<SendOutcome> _outcomes = new();
     private Exception? _refusal;
     private long _acknowledged;
@@ -39,6 +44,9 @@ internal sealed class SendLane : IAsyncDisposable
     }
 
     public string Cluster { get; }
+
+    /// <summary>Whether a request whose messages were all newly stored leaves no results to take.</summary>
+    public bool OmitsStored { get; init; }
 
     /// <summary>The state of an item is the pipeline object from which the message was created.</summary>
     public MessageBatcher<object?> Batcher { get; }
@@ -77,15 +85,19 @@ internal sealed class SendLane : IAsyncDisposable
             NoteRefusal(error);
         }
 
-        for (int i = 0; i < result.States.Count; i++)
+        bool isOmitted = OmitsStored && result.Answers is PublishSummary;
+        for (int i = 0; !isOmitted && i < result.States.Count; i++)
         {
             _outcomes.Enqueue(new SendOutcome(result.States[i], result.Error is null ? result.Answers[i] : null, result.Error));
         }
 
-        Interlocked.Add(ref _pending, -result.States.Count);
-        Interlocked.Add(ref _acknowledged, result.Answers.Count);
+        int pending = Interlocked.Add(ref _pending, -result.States.Count);
+        long acknowledged = Interlocked.Add(ref _acknowledged, result.Answers.Count);
         Interlocked.Add(ref _duplicates, PublishTally.CountDuplicates(result.Answers));
-        return ValueTask.CompletedTask;
+
+        // Each request takes CPU time from the pipeline, so a stream that the cluster keeps up with gathers larger batches.
+        bool lingers = acknowledged >= LingerAfterCount && pending > 0 && pending < result.States.Count;
+        return lingers ? new ValueTask(Task.Delay(Linger)) : ValueTask.CompletedTask;
     }
 }
 

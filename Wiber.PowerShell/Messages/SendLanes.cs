@@ -23,6 +23,9 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
 
     private readonly Dictionary<(string Cluster, string Topic, int? Partition), SendLane> _lanes = [];
 
+    /// <inheritdoc cref="SendLane.OmitsStored"/>
+    public bool OmitsStored { get; init; }
+
     /// <summary>All lanes.</summary>
     public IReadOnlyCollection<SendLane> All => _lanes.Values;
 
@@ -69,7 +72,10 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
                 _ => await connection.Client.PublishAsync(topic, messages, acks, partition, token).ConfigureAwait(false),
             },
             cancellationToken,
-            TimeSpan.FromTicks(Math.Min(RequestDuration.Ticks, connection.Options.CallTimeout.Ticks / 4)));
+            TimeSpan.FromTicks(Math.Min(RequestDuration.Ticks, connection.Options.CallTimeout.Ticks / 4)))
+        {
+            OmitsStored = OmitsStored,
+        };
         OpenSenders.Add(session, lane);
         _lanes.Add(key, lane);
         return lane;

@@ -250,7 +250,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         _isTopicGiven = bound.ContainsKey(nameof(Topic));
         _isPayloadGiven = bound.ContainsKey(nameof(InputObject)) && Argument.Base(InputObject) is not ScriptBlock;
         _given = MessageArguments.Of(MyInvocation, PartParameters.Where(name => !(name == nameof(InputObject) && _isPayloadGiven)));
-        _lanes = new SendLanes(Runspace.DefaultRunspace?.InstanceId ?? Guid.Empty, Acks, StopToken);
+        _lanes = new SendLanes(Runspace.DefaultRunspace?.InstanceId ?? Guid.Empty, Acks, StopToken) { OmitsStored = !PassThru };
         _template = new MessageTemplate(new PayloadWriter(AsJson, Depth)) { IsPiped = MyInvocation.ExpectingInput };
     }
 
@@ -309,12 +309,16 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     /// <summary>Makes the message and finds its lane; neither if it is not to be sent.</summary>
     private (OutgoingMessage? Message, SendLane? Lane) Make()
     {
-        if (MessageRow.Of(Subject) is { IsEmptyLine: true })
+        var row = MessageRow.Of(Subject);
+        if (row is { IsEmptyLine: true })
         {
             return default;
         }
 
         MessageArguments given = OrRefuse(() => _given.For(PipelineObject));
+
+        // A script block may have added a property.
+        row = _given.Scripts.Count == 0 ? row : MessageRow.Of(Subject);
 
         // Any object may have a property Config; only those of this module mean a cluster by it.
         object? config = given.TryGet(nameof(Config), out object? one) ? one : IsOfWiber ? Config : null;
@@ -331,7 +335,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         return !IsWanted() ? default : OrRefuse(() =>
         {
             RequireNews();
-            return (ConditionArgument.AddTo(_template!.Make(Subject, given, Topic), given), FindLane(ReadPartition(given)));
+            return (ConditionArgument.AddTo(_template!.Make(Subject, row, given, Topic), given), FindLane(ReadPartition(given)));
         });
     }
 

@@ -184,6 +184,42 @@ Describe 'An object as JSON' {
         $table.Rows.Add(1), @{ n = 1 } | Add-Member Note x -PassThru | Get-Copy | Should -BeExactly (@('{"n":1,"Note":"x"}') * 2)
     }
 
+    It 'has every property of an object that <Name>' -ForEach @(
+        @{ Name = 'was deserialized'; Expected = '{"N":2,"X":1,"Y":0}'; Create = {
+                $point = [Collections.Generic.KeyValuePair[int, int]]::new(1, 0) | Add-Member N 2 -PassThru
+                [Management.Automation.PSSerializer]::Deserialize(
+                    [Management.Automation.PSSerializer]::Serialize($point).Replace('"Key"', '"X"').Replace('"Value"', '"Y"'))
+            }
+        }
+        @{ Name = 'has type data'; Expected = '{"N":2,"Twice":4}'; Create = {
+                Update-TypeData -TypeName Doubled -MemberType ScriptProperty -MemberName Twice -Value { 2 * $this.N } -Force
+                [pscustomobject]@{ PSTypeName = 'Doubled'; N = 2 }
+            }
+        }
+        @{ Name = 'was changed after it was sent'; Expected = '{"N":2,"Late":3}'; Create = {
+                $row = [pscustomobject]@{ N = 2 }
+                $row | Send-WiberMessage earlier
+                $row | Add-Member Late 3 -PassThru
+            }
+        }
+    ) {
+        $topic = "whole-$([guid]::NewGuid())"
+        & $Create | Send-WiberMessage $topic
+        (Receive-WiberMessage $topic).GetText() | Should -BeExactly $Expected
+    }
+
+    It 'has a property that the script block of another field has added' {
+        [pscustomobject]@{ N = 2 } | Send-WiberMessage tagged -Key { $_ | Add-Member Tag 1; 'k' }
+        (Receive-WiberMessage tagged).GetText() | Should -BeExactly '{"N":2,"Tag":1}'
+    }
+
+    It 'is whole after the previous object of its pipeline was rejected halfway' {
+        $shared = [pscustomobject]@{ N = 1; Secret = [securestring]::new() }
+        & { [pscustomobject]@{ A = @($shared) }; $shared.Secret = 0; [pscustomobject]@{ B = $shared } } |
+            Send-WiberMessage halfway -ErrorAction SilentlyContinue
+        (Receive-WiberMessage halfway).GetText() | Should -BeExactly '{"B":{"N":1,"Secret":0}}'
+    }
+
     It 'is the value of a JsonElement or a JsonNode' {
         $json = '{"a":[1]}'
         @{ b = [Text.Json.JsonDocument]::Parse($json).RootElement }, @{ b = [Text.Json.Nodes.JsonNode]::Parse($json) } | Get-Copy |
