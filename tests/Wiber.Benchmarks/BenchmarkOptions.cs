@@ -40,8 +40,8 @@ internal sealed record BenchmarkOptions
         Instead of the workloads, it can measure cases of everyday use, each as a ratio to a baseline. --markdown then replaces only
         their section of the file.
 
-          --cases all|NAME,...       send-loop, handler, output, queue, isolated, ids, keys, ndjson, tls, follower
-          --lines N,...              the lines that `wiber send` gets in the case ids; the other cases use the lowest number
+          --cases all|NAME,...       send-loop, pipelines, memory, handler, output, queue, isolated, ids, keys, ndjson, tls, follower
+          --lines N,...              the messages of the cases ids and memory; the other cases use the lowest number
                                      (300000,3000000). Each higher number is measured only once
           --jobs N                   the jobs of the case isolated (100)
           --short                    all cases in about two minutes: --cases all --seconds 1.5 --lines 300000

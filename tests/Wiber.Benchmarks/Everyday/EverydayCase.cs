@@ -8,20 +8,26 @@ namespace Wiber.Benchmarks.Everyday;
 /// <param name="Id">The name on the command line. Several cases can share it.</param>
 /// <param name="Measured">The numerator.</param>
 /// <param name="Baseline">The denominator.</param>
-/// <param name="Goal">The lowest acceptable ratio of rates, or the highest of latencies. Null if the case is only reported.</param>
+/// <param name="Goal">The lowest acceptable ratio of rates, or the highest of costs. Null if the case is only reported.</param>
 internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Baseline, double? Goal)
 {
     private const int FewJobs = 3_000;
     private const int ManyJobs = 100_000;
     private const int SingleJobs = 300;
     private const int ProcessJobs = 100;
+    private const int ShownRows = 5_000;
+
+    private const string SendRows = "$rows | Send-WiberMessage $topic";
+
+    /// <summary>An ordered read holds messages back until they are older than its window.</summary>
+    private const string SendRowsAndAge = $"{SendRows}; Start-Sleep 8";
 
     public static readonly string[] Ids =
-        ["send-loop", "handler", "output", "queue", "isolated", "ids", "keys", "ndjson", "tls", "follower"];
+        ["send-loop", "pipelines", "memory", "handler", "output", "queue", "isolated", "ids", "keys", "ndjson", "tls", "follower"];
 
-    public string GoalText => Goal is null ? "none" : $"{(Measured.IsLatency ? "at most" : "at least")} {Goal:0.##}";
+    public string GoalText => Goal is null ? "none" : $"{(Measured.IsCost ? "at most" : "at least")} {Goal:0.##}";
 
-    public bool IsMetBy(double ratio) => Goal is null || (Measured.IsLatency ? ratio <= Goal : ratio >= Goal);
+    public bool IsMetBy(double ratio) => Goal is null || (Measured.IsCost ? ratio <= Goal : ratio >= Goal);
 
     /// <summary>Creates the cases that the options select. Cases share a side that they have in common.</summary>
     public static EverydayCase[] Create(BenchmarkOptions options)
@@ -56,6 +62,33 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
         [
             new("send-loop", loop, one, 0.7),
             new("tls", Secure(loop), Secure(one), 0.7),
+            new(
+                "pipelines",
+                Pipeline("objects into `Send-WiberMessage`", "$rows | Send-WiberMessage $topic"),
+                Pipeline("`Export-Csv`", "$rows | Export-Csv $file"),
+                0.35),
+            new(
+                "pipelines",
+                Pipeline("strings into `Send-WiberMessage`", "$lines | Send-WiberMessage $topic"),
+                Pipeline("`Set-Content`", "$lines | Set-Content $file"),
+                0.8),
+            new(
+                "pipelines",
+                Pipeline("a property of received JSON", "Receive-WiberMessage $topic | & { process { $_.Payload.Customer } }", SendRows),
+                Pipeline("of `Import-Csv`", "Import-Csv $file | & { process { $_.Customer } }", "$rows | Export-Csv $file"),
+                0.6),
+            new(
+                "pipelines",
+                Pipeline("`Receive-WiberMessage -Order Timestamp`", "Receive-WiberMessage $topic -Order Timestamp", SendRowsAndAge),
+                Pipeline("without `-Order`", "Receive-WiberMessage $topic", SendRowsAndAge),
+                0.5),
+            new(
+                "pipelines",
+                Pipeline("displaying messages", "Receive-WiberMessage $topic | Out-String -Width 120", SendRows, ShownRows),
+                Pipeline("`Format-Table` of rows", "$rows | Format-Table | Out-String -Width 120", countMax: ShownRows),
+                0.5),
+            .. options.Lines.Except([fewest]).SelectMany(
+                count => (EverydayCase[])[Memory(count, receives: false), Memory(count, receives: true)]),
             new("handler", handler, oldHandler, Goal: null),
             new("tls", Secure(handler), oldHandler, Goal: null),
             Kept("a string", "'copied 12 files'"),
@@ -82,8 +115,8 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
             new("ndjson", plain, bench, 0.5),
             new(
                 "follower",
-                OfWiber("acknowledgement to a follower's reader", delay.OfFollowerAsync) with { IsLatency = true },
-                OfWiber("to the leader's reader", delay.OfLeaderAsync) with { IsLatency = true },
+                OfWiber("acknowledgement to a follower's reader", delay.OfFollowerAsync) with { Unit = "ms" },
+                OfWiber("to the leader's reader", delay.OfLeaderAsync) with { Unit = "ms" },
                 2),
         ];
         return [.. all.Where(each => options.Cases.Contains(each.Id))];
@@ -94,6 +127,16 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
         CaseSide Script(string name, Func<WiberCluster, CancellationToken, Task<double>> measure) =>
             OfWiber(name, measure) with { Obstacle = ModuleLoad.Obstacle };
 
+        CaseSide Pipeline(string name, string pipeline, string setUp = "", long countMax = long.MaxValue) =>
+            Script(name, (cluster, token) => module.TimePipelineAsync(cluster, Math.Min(fewest, countMax), setUp, pipeline, token));
+
+        EverydayCase Memory(long count, bool receives) =>
+            new("memory", Session(count, receives) with { RunsOnce = true }, Session(fewest, receives), 2);
+
+        CaseSide Session(long count, bool receives) => Script(
+            $"a session that {(receives ? "receives" : "sends")} {count:N0} strings",
+            (cluster, token) => module.MeasurePeakAsync(cluster, count, receives, token)) with { Unit = "MB" };
+
         CaseSide Rows(int count, bool isBaseline) => Script(
             $"{count:N0} jobs, objects in and out",
             (cluster, token) => module.RunRowsInQueueAsync(cluster, count, isBaseline, token)) with { JobCount = count };
@@ -101,7 +144,7 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
         CaseSide Single(bool isBaseline) =>
             Script("one job, p50", (cluster, token) => module.TimeJobsAsync(cluster, SingleJobs, isBaseline, token)) with
             {
-                IsLatency = true,
+                Unit = "ms",
                 JobCount = SingleJobs,
             };
 
@@ -140,7 +183,7 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
 /// <summary>One of the two measurements of a case.</summary>
 /// <param name="Name">The text in the table.</param>
 /// <param name="System">The system, of which each measurement gets a new cluster.</param>
-/// <param name="MeasureAsync">Returns messages per second, or milliseconds for a latency.</param>
+/// <param name="MeasureAsync">Returns a value in <see cref="Unit"/>.</param>
 internal sealed record CaseSide(
     string Name, IBenchmarkSystem System, Func<IBenchmarkCluster, CancellationToken, Task<double>> MeasureAsync) : IRatioSide
 {
@@ -149,7 +192,10 @@ internal sealed record CaseSide(
     /// <summary>The length of a measurement divided by that of its warm-up.</summary>
     public const int WarmUpDivisor = 2;
 
-    public bool IsLatency { get; init; }
+    private const string Rate = "msg/s";
+
+    /// <summary>Whether a lower value is better.</summary>
+    public bool IsCost => Unit != Rate;
 
     public bool RunsOnce { get; init; }
 
@@ -159,5 +205,5 @@ internal sealed record CaseSide(
     /// <summary>Why it cannot be measured on this machine, or null.</summary>
     public string? Obstacle { get; init; }
 
-    public string Unit => IsLatency ? "ms" : "msg/s";
+    public string Unit { get; init; } = Rate;
 }

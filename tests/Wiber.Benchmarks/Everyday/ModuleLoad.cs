@@ -69,6 +69,30 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
     public Task<double> HandleWithBaselineAsync(WiberCluster cluster, CancellationToken cancellationToken) =>
         RunAsync(cluster, Path.GetFullPath(BaselineModule!), Handle, storedCount, cancellationToken);
 
+    /// <summary>Times one pipeline, without a warm-up. Its scripts can use $rows of four properties, $lines, $topic and $file.</summary>
+    public Task<double> TimePipelineAsync(WiberCluster cluster, long count, string setUp, string pipeline, CancellationToken cancellationToken)
+    {
+        string script = $$"""
+            $file = Join-Path (Split-Path $env:WIBER_CONFIG) rows.csv
+            $lines = foreach ($i in 1..{{count}}) { "line number $i" }
+            $rows = foreach ($i in 1..{{count}}) { [pscustomobject] @{ Number = $i; Customer = "c$i"; Total = 12.5; City = 'Berlin' } }
+            {{setUp}}
+            $clock = [Diagnostics.Stopwatch]::StartNew()
+            {{pipeline}} | Out-Null
+            {{count}} / $clock.Elapsed.TotalSeconds
+            """;
+        return RunAsync(cluster, Module, script, stored: 0, cancellationToken);
+    }
+
+    /// <summary>Returns the peak working set, in MB, of a session that runs one pipeline of strings.</summary>
+    public Task<double> MeasurePeakAsync(WiberCluster cluster, long count, bool receives, CancellationToken cancellationToken)
+    {
+        string pipeline = receives
+            ? "Receive-WiberMessage $topic | & { process { $null = $_.Payload } }"
+            : $$"""& { for ($i = 0; $i -lt {{count}}; $i++) { "line number $i" } } | Send-WiberMessage $topic""";
+        return RunAsync(cluster, Module, $"{pipeline}; (Get-Process -Id $PID).PeakWorkingSet64 / 1e6", receives ? count : 0, cancellationToken);
+    }
+
     /// <summary>Counts the jobs that the cluster has acknowledged, which includes storing their output.</summary>
     public Task<double> RunJobsAsync(WiberCluster cluster, string block, string options, CancellationToken cancellationToken)
     {
