@@ -20,6 +20,7 @@ internal static class RootHelp
           wiber send chat hello                 publish a message
           wiber receive chat --follow           print messages as they arrive
           wiber kill n1 && wiber monitor        crash a node, and watch the others
+          wiber fault add Cut --duration 2s     disconnect your application
           wiber queue create mail               declare a queue
           wiber queue run mail -- ./send-mail   run a program for each of its jobs
           wiber queue start mail hello --wait   start a job, and print its output
@@ -35,7 +36,7 @@ internal static class RootHelp
     [
         ("Cluster", ["demo", "init", "up", "status", "down"]),
         ("Messages", ["send", "receive", "topics", "groups"]),
-        ("Faults and monitoring", ["kill", "start", "cut", "heal", "monitor", "doctor"]),
+        ("Faults and monitoring", ["kill", "start", "cut", "heal", "monitor", "doctor", "fault"]),
         ("Jobs", ["queue", "jobs", "schedule", "worker"]),
         ("Servers", ["setup", "install", "backup"]),
     ];
