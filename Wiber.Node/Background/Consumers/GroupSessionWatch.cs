@@ -65,7 +65,7 @@ internal sealed class GroupSessionWatch(MessageBroker broker, GroupSessions sess
     {
         foreach ((LeaveGroup leave, ProposalResult result) in _leaves.Zip(_removal.Results))
         {
-            if (result.Outcome?.Group?.Status == GroupStatus.Left)
+            if (leave.Reason == LeaveReason.Expired && result.Outcome?.Group?.Status == GroupStatus.Left)
             {
                 logger.LogInformation(
                     "GROUP -> removed member {Member} from group {Group}: its session expired",

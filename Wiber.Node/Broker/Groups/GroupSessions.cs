@@ -96,9 +96,11 @@ internal sealed class GroupSessions(ConsumerGroups groups, Func<long> nowMs, lon
             var expired = new List<LeaveGroup>();
             foreach (SessionMember member in members)
             {
-                if (IsExpired(member, now) && expired.Count < ExpiredMax)
+                // A failover can interrupt a leave that takes several entries. Only silence counts the rest as a crash.
+                LeaveReason reason = IsExpired(member, now) ? LeaveReason.Expired : LeaveReason.Left;
+                if ((reason == LeaveReason.Expired || member.IsLeaving) && expired.Count < ExpiredMax)
                 {
-                    expired.Add(new LeaveGroup(member.Group, member.Member, member.JoinedAt, LeaveReason.Expired));
+                    expired.Add(new LeaveGroup(member.Group, member.Member, member.JoinedAt, reason));
                 }
             }
 
@@ -207,7 +209,8 @@ internal sealed class MemberSession(LogIndex joinedAt, long heardMs)
 /// <param name="Member">The member's name.</param>
 /// <param name="JoinedAt">Which member of that name.</param>
 /// <param name="SessionTimeoutMs">How long it may be silent.</param>
-internal readonly record struct SessionMember(string Group, string Member, LogIndex JoinedAt, int SessionTimeoutMs)
+/// <param name="IsLeaving">Whether its session has ended, but some of its jobs are not returned yet.</param>
+internal readonly record struct SessionMember(string Group, string Member, LogIndex JoinedAt, int SessionTimeoutMs, bool IsLeaving)
 {
     /// <summary>All members of all groups, by group and name.</summary>
     public static IReadOnlyList<SessionMember> List(GroupTable table)
@@ -217,7 +220,7 @@ internal readonly record struct SessionMember(string Group, string Member, LogIn
         {
             members.AddRange(group.Members.Values
                 .OrderBy(member => member.Name, StringComparer.Ordinal)
-                .Select(member => new SessionMember(group.Name, member.Name, member.JoinedAt, member.SessionTimeoutMs)));
+                .Select(member => new SessionMember(group.Name, member.Name, member.JoinedAt, member.SessionTimeoutMs, member.IsLeaving)));
         }
 
         return members;

@@ -1,5 +1,6 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -91,6 +92,24 @@ public sealed class LargeQueueTests : IDisposable
         Assert.Equal(((long[])[3, 1])[..(entries - 1)], running);
         Assert.Equal((0, 6), (bench.Counts.Running, bench.Counts.Waiting));
         Assert.All("abcdef", name => Assert.Equal(1, bench.Find($"{name}").State!.Value.Details.Crashes));
+    }
+
+    [Fact]
+    public void A_new_leader_finishes_an_interrupted_leave_at_once_and_counts_no_crash()
+    {
+        using var bench = new JobBench(ClusterVersion.Newest, rowsPerEntry: 2);
+        foreach (string name in (string[])["a", "b", "c"])
+        {
+            bench.Start(name);
+            bench.LeaseAll();
+        }
+
+        Assert.Equal(GroupStatus.Incomplete, bench.Node.Apply(new LeaveGroup(ModelWorld.Queue, "w", LogIndex.Zero, LeaveReason.Left)).Group!.Status);
+
+        bench.Node.Apply(Assert.Single(new GroupSessions(bench.Node.Broker.Groups, () => 0, pauseMsMax: 1_000).FindExpired(new Term(2))));
+
+        Assert.Equal((0, 3), (bench.Counts.Running, bench.Counts.Waiting));
+        Assert.Equal(0, bench.Find("c").State?.Details.Crashes ?? 0);
     }
 
     [Theory]
