@@ -29,6 +29,8 @@ public sealed class AssertWiberDeliveryCommand : ClusterCommand
 {
     private static readonly Failure Failed = new("DeliveryFailed", ErrorCategory.InvalidResult, "Open the timeline.", EndsPipeline: true);
 
+    private DeliveryAssertion _assertion = null!;
+
     /// <summary>Specifies the topic.</summary>
     [Parameter(Mandatory = true, Position = 0)]
     [ArgumentCompleter(typeof(TopicCompleter))]
@@ -70,7 +72,7 @@ public sealed class AssertWiberDeliveryCommand : ClusterCommand
     [Parameter]
     public SwitchParameter InOrder { get; set; }
 
-    /// <summary>Specifies the HTML file to write on failure. Default: a new file in the folder TestResults.</summary>
+    /// <summary>Specifies the HTML file or the folder to write on failure. Default: a new file in the folder TestResults.</summary>
     [Parameter]
     [ValidateNotNullOrEmpty]
     [NoScriptBlock]
@@ -93,13 +95,13 @@ public sealed class AssertWiberDeliveryCommand : ClusterCommand
             Once = Once,
             InOrder = InOrder,
             Timeline = Timeline is null ? null : ResolvePath(Timeline),
-            Results = Result is null ? null : () => Result.Invoke().Where(each => each is not null).Select(LanguagePrimitives.ConvertTo<string>),
+            Results = Result is null ? null : ReadResults,
         };
         check = By is null ? check : check with { By = message => Name(message, connection.ConfigOrAddresses) };
-        var assertion = new DeliveryAssertion(new FaultControl(Await(connection.DiscoverAsync), connection.Client), check, (TimeSpan)Timeout);
-        Await(assertion.CollectAsync);
-        (DeliveryComparison comparison, string folder) = (assertion.Compare(), CurrentFolder);
-        DeliveryVerdict verdict = Await(token => assertion.ConcludeAsync(comparison, folder, token));
+        _assertion = new DeliveryAssertion(new FaultControl(Await(connection.DiscoverAsync), connection.Client), check, (TimeSpan)Timeout);
+        Await(_assertion.CollectAsync);
+        (DeliveryComparison comparison, string folder) = (_assertion.Compare(), CurrentFolder);
+        DeliveryVerdict verdict = Await(token => _assertion.ConcludeAsync(comparison, folder, token));
         if (!verdict.Passed)
         {
             throw new CommandException(Failed, verdict.ToString(), verdict.Timeline);
@@ -110,14 +112,31 @@ public sealed class AssertWiberDeliveryCommand : ClusterCommand
 
     internal override bool EndsScript(Failure failure) => true;
 
+    /// <summary>The text of any other object is its type's name, so all messages would match one result.</summary>
+    private static string ToName(PSObject value, string parameter) => value.BaseObject is string or ValueType
+        ? LanguagePrimitives.ConvertTo<string>(value)
+        : throw CommandException.InvalidArgument(
+            $"{parameter} must return strings or numbers, but returned a {value.BaseObject.GetType().Name}", "Select one property.");
+
+    private IEnumerable<string> ReadResults()
+    {
+        PSObject[] output = [.. ScriptBlock.Create("& $args[0] 2>&1").Invoke(Result).Where(each => each is not null)];
+        if (output.Select(each => each.BaseObject).OfType<ErrorRecord>().FirstOrDefault() is { } error)
+        {
+            _assertion.AddObstacle($"The results could not be read: {error}");
+        }
+
+        return output.Where(each => each.BaseObject is not ErrorRecord).Select(each => ToName(each, "-Result"));
+    }
+
     private string Name(Message message, string config)
     {
         var shown = new WiberMessage(message, asJson: false, config);
         Collection<PSObject> names = By!.InvokeWithContext(null, [new PSVariable("_", shown)], shown);
         return names is [{ } name]
-            ? LanguagePrimitives.ConvertTo<string>(name)
+            ? ToName(name, "-By")
             : throw CommandException.InvalidArgument(
-                $"-By must return one name, but returned {names.Count(each => each is not null)} for {message.Topic}[{message.Partition}]@{message.Offset}: {shown.Preview}",
+                $"-By must return one name, but returned {names.Count(each => each is not null)} values for {message.Topic}[{message.Partition}]@{message.Offset}: {shown.Preview}",
                 "Check the property in -By.");
     }
 }

@@ -137,7 +137,7 @@ internal static class FaultVerb
         Option<string?> expected = Text("--expected", "FILE", "The names that the application was asked to send, one per line.");
         var once = new Option<bool>("--once") { Description = "Fail if a name has more than one result." };
         var inOrder = new Option<bool>("--in-order") { Description = "Fail unless the results of each key are in the stored order." };
-        Option<string?> timeline = Text("--timeline", "FILE", "The HTML file to write on failure. Default: a new file in TestResults.");
+        Option<string?> timeline = Text("--timeline", "FILE", "The HTML file or the folder to write on failure. Default: a new file in TestResults.");
         Option<long?> within = Time("--within", "How long the group may make no progress. Default: 30s.");
         verb.Arguments.Add(topic);
         verb.AddOptions(group, by, results, expected, once, inOrder, timeline, within);
@@ -212,7 +212,9 @@ internal static class FaultVerb
         catch (Exception error) when (error is JsonException or KeyNotFoundException or InvalidOperationException)
         {
             throw new CommandException(
-                ExitCode.Usage, $"--by: {message.Topic}[{message.Partition}]@{message.Offset} is not a JSON object with the field \"{field}\"");
+                ExitCode.Usage,
+                $"--by: {message.Topic}[{message.Partition}]@{message.Offset} is not a JSON object with the field \"{field}\": "
+                + DeliveryHistory.Shorten(message.GetText()));
         }
     }
 }

@@ -218,6 +218,23 @@ Describe 'An injected fault' {
         Get-Verdict | Should -Match "LoseAck at message 5 of $topic never fired\.\s+Hold .* failed: no such service"
     }
 
+    It 'is cleared together with code that hangs' {
+        Add-WiberFault -Topic $topic -Run { Set-Content $using:file running; Start-Sleep 3600 }
+        { Send-WiberMessage $topic x -RequestTimeout 5s -ErrorAction Stop } | Should -Throw
+        Wait-Until { Test-Path $file } 'the code to start'
+        Clear-WiberFault -Timeout 1m
+        Send-WiberMessage $topic y -ErrorAction Stop
+    }
+
+    It 'has no verdict that passes without checking results' {
+        Reset-WiberConsumerGroup $group -Topic $topic -To Earliest -Confirm:$false
+        Send-WiberMessage $topic x
+        $null = Receive-WiberMessage $topic -Group $group
+        Get-Verdict -Group $group -Once | Should -Match "proved nothing about $group"
+        Get-Verdict -By { @{ a = 1 } } -Result { @{ b = 2 } } | Should -Match 'must return strings or numbers'
+        Get-Verdict -Result { 'x'; Get-Content missing.txt } -Timeline $TestDrive | Should -Match 'could not be read: Cannot find path'
+    }
+
     It 'leaves a timeline with the logs, in which payloads stay text' {
         Add-WiberFault Delay -Topic $topic -Delay 1ms
         '<script>alert(1)</script>' | Send-WiberMessage $topic

@@ -147,6 +147,7 @@ internal sealed class FaultPlanner(MessageBroker broker, IEnumerable<string> nod
     {
         if (name is null)
         {
+            Require(valid.Any(), $"the fault needs a {kind}, but there is none; create it first");
             Require(valid.Count() == 1, $"specify the {kind}; the candidates are: {FaultNames.List(valid)}");
             return valid.Single();
         }

@@ -47,6 +47,9 @@ internal sealed class DeliveryAssertion(FaultControl faults, DeliveryCheck check
         }
     }
 
+    /// <summary>Fails the check. The function that reads the results may call it.</summary>
+    public void AddObstacle(string text) => _obstacles.Add(text);
+
     public DeliveryComparison Compare() => new(check, _messages, _record, _obstacles);
 
     /// <summary>Returns the verdict, and writes the timeline if the check has failed.</summary>
@@ -76,9 +79,17 @@ internal sealed class DeliveryAssertion(FaultControl faults, DeliveryCheck check
 
         string name = string.Create(CultureInfo.InvariantCulture, $"{check.Topic}-{DateTime.Now:yyyyMMdd-HHmmss-fff}.html");
         string path = Path.GetFullPath(check.Timeline ?? Path.Combine("TestResults", name), folder);
-        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        await File.WriteAllTextAsync(path, TimelinePage.Write(check, comparison, elections, logs), cancellationToken).ConfigureAwait(false);
-        return comparison.Verdict with { Timeline = path };
+        path = Directory.Exists(path) ? Path.Combine(path, name) : path;
+        try
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+            await File.WriteAllTextAsync(path, TimelinePage.Write(check, comparison, elections, logs), cancellationToken).ConfigureAwait(false);
+            return comparison.Verdict with { Timeline = path };
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            throw new IOException($"{comparison.Verdict}\nThe timeline could not be written: {error.Message}", error);
+        }
     }
 
     private async Task RequireNamesAsync(CancellationToken cancellationToken)

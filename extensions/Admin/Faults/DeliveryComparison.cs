@@ -39,7 +39,11 @@ internal sealed class DeliveryComparison
             _findings.Add(new Finding($"The test proved nothing: {check.Topic} has no message since the faults were last cleared.", []));
         }
 
-        if (check is { InOrder: true, Results: null, Expected: null })
+        if (check is { Group: not null, Results: null } && (check.Once || check.InOrder))
+        {
+            _findings.Add(new Finding($"The test proved nothing about {check.Group}: specify its results, or omit the group to check only the producer.", []));
+        }
+        else if (check is { InOrder: true, Results: null, Expected: null })
         {
             _findings.Add(new Finding("The test proved nothing about the order: it has neither results nor expected names.", []));
         }

@@ -17,7 +17,7 @@ internal sealed class FaultControl(ClusterConfig config, WiberClient client)
     private const int ErrorCharsMax = 1_000;
 
     /// <summary>The code that runs at held points in this process, with its cluster's file.</summary>
-    private static readonly ConcurrentDictionary<Task, string> Running = new();
+    private static readonly ConcurrentDictionary<Task, (string File, CancellationTokenSource Stop)> Running = new();
 
     /// <summary>The rules that this process has seen, by cluster file, because a restart of all nodes erases their copies.</summary>
     private static readonly ConcurrentDictionary<string, FaultRecord> Seen = new();
@@ -80,23 +80,37 @@ internal sealed class FaultControl(ClusterConfig config, WiberClient client)
             }
 
             open.Remove(held);
-            Task running = Task.Run(() => run(cancellationToken), cancellationToken);
-            Running[running] = config.FilePath;
+            var stop = new CancellationTokenSource();
+            using CancellationTokenRegistration link = cancellationToken.Register(stop.Cancel);
+            Task running = Task.Run(() => run(stop.Token), stop.Token);
+            Running[running] = (config.FilePath, stop);
             await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             Running.TryRemove(running, out _);
             string? error = running.IsCanceled ? "it was canceled" : running.Exception?.InnerException?.Message;
-            await ReleaseAsync(held, error?[..Math.Min(error.Length, ErrorCharsMax)], cancellationToken).ConfigureAwait(false);
+
+            // Even after a cancellation, or the clients would wait for the limit of the hold.
+            await ReleaseAsync(held, error?[..Math.Min(error.Length, ErrorCharsMax)], CancellationToken.None).ConfigureAwait(false);
+            cancellationToken.ThrowIfCancellationRequested();
             errors.AddRange(error is null ? [] : [error]);
         }
 
         return errors;
     }
 
-    /// <summary>Completes when the code that this process is running at the cluster's held points has returned.</summary>
-    public async Task WaitForCodeAsync(CancellationToken cancellationToken)
+    /// <summary>Cancels the code that this process is running at the cluster's held points, and waits until it has returned.</summary>
+    /// <exception cref="TimeoutException">The code ignores the cancellation.</exception>
+    public async Task StopCodeAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        Task running = Task.WhenAll(Running.Where(each => each.Value == config.FilePath).Select(each => each.Key));
-        await Task.WhenAny(running).WaitAsync(cancellationToken).ConfigureAwait(false);
+        foreach ((Task running, (_, CancellationTokenSource stop)) in Running.Where(each => each.Value.File == config.FilePath))
+        {
+            await stop.CancelAsync().ConfigureAwait(false);
+            await running.WaitAsync(timeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (!running.IsCompleted)
+            {
+                throw new TimeoutException($"the code of a held point is still running {timeout.TotalSeconds:0.#} s after it was canceled");
+            }
+        }
     }
 
     /// <summary>Merges the records of the nodes that respond.</summary>

@@ -30,7 +30,7 @@ internal sealed class NodeRecovery(FaultControl faults, NodeProcessOptions? opti
     {
         // First, because the code of a held point could otherwise stop a node after it was started.
         await faults.SendToAllAsync(HttpMethod.Delete, "", null, cancellationToken).ConfigureAwait(false);
-        await faults.WaitForCodeAsync(cancellationToken).WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
+        await faults.StopCodeAsync(timeout, cancellationToken).ConfigureAwait(false);
         await Task.WhenAll(Processes.Select(async process =>
         {
             await process.ResumeAsync(cancellationToken).ConfigureAwait(false);
