@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text.Json;
 
 namespace Wiber.Client.Text;
 
@@ -27,8 +28,44 @@ internal sealed class TextPattern
         _firstBytes = SearchValues.Create([_folded[0], Unfold(_folded[0])]);
     }
 
-    /// <summary>Determines whether the bytes contain the text.</summary>
-    public bool IsIn(ReadOnlySpan<byte> bytes)
+    /// <summary>Determines whether the bytes contain the text, as it is or in a string of JSON with escapes such as <c>\u00fc</c>.</summary>
+    public bool IsIn(ReadOnlySpan<byte> bytes) => IsLiterallyIn(bytes) || (bytes.Contains((byte)'\\') && IsInEscapedString(bytes));
+
+    /// <summary>It does not depend on a content type, because Kafka producers declare none.</summary>
+    private bool IsInEscapedString(ReadOnlySpan<byte> bytes)
+    {
+        // An exception for each line of text would be slow.
+        if (bytes.Trim(" \t\r\n"u8) is not ([(byte)'{', .., (byte)'}'] or [(byte)'[', .., (byte)']'] or [(byte)'"', .., (byte)'"']))
+        {
+            return false;
+        }
+
+        byte[] unescaped = ArrayPool<byte>.Shared.Rent(bytes.Length);
+        try
+        {
+            var json = new Utf8JsonReader(bytes);
+            while (json.Read())
+            {
+                if (json.ValueIsEscaped && IsLiterallyIn(unescaped.AsSpan(0, json.CopyString(unescaped))))
+                {
+                    return true;
+                }
+            }
+
+            return false;
+        }
+        catch (Exception error) when (error is JsonException or InvalidOperationException)
+        {
+            // The rest is not JSON, so its backslashes are ordinary characters.
+            return false;
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(unescaped);
+        }
+    }
+
+    private bool IsLiterallyIn(ReadOnlySpan<byte> bytes)
     {
         int matched = 0;
         for (int position = 0; position < bytes.Length; position++)

@@ -34,6 +34,20 @@ public sealed class TextPatternTests
     public void Only_ASCII_letters_have_no_case(string text, string wanted, bool isThere) =>
         Assert.Equal(isThere, new TextPattern(Encoding.UTF8.GetBytes(wanted)).IsIn(Encoding.UTF8.GetBytes(text)));
 
+    [Theory]
+    [InlineData("""{"name":"M\u00fcller"}""", "müller", true)]
+    [InlineData("""{"name":"M\u00FCller"}""", "M\\u00fcller", true)]
+    [InlineData("""[{"\u003Cb\u003E":1}]""", "<b>", true)]
+    [InlineData(""" "\ud83d\ude00 a\/b \"c\"" """, "\U0001F600 a/b \"c\"", true)]
+    [InlineData("""{"path":"C:\\temp"}""", @"C:\temp", true)]
+    [InlineData("""{"name":"M\\u00fcller"}""", "Müller", false)]
+    [InlineData("""["M\u00fc","ller"]""", "Müller", false)]
+    [InlineData("""M\u00fcller""", "Müller", false)]
+    [InlineData("""[INFO] M\u00fcller [x]""", "Müller", false)]
+    [InlineData("""["\ud800"]""", "x", false)]
+    public void The_escapes_of_JSON_stand_for_their_characters(string text, string wanted, bool isThere) =>
+        Assert.Equal(isThere, new TextPattern(Encoding.UTF8.GetBytes(wanted)).IsIn(Encoding.UTF8.GetBytes(text)));
+
     [Fact]
     public void An_empty_text_is_refused() => Assert.Throws<ArgumentOutOfRangeException>(() => new TextPattern([]));
 
