@@ -42,8 +42,8 @@ public sealed partial class WiberClient
     }
 
     /// <summary>
-    /// Gets a page of the jobs of all queues whose ID or key contains a text, or that are dead or retrying with an error that
-    /// contains it. Failed jobs come first. A node limits its work per request, so the search is complete only when
+    /// Gets a page of the jobs of all queues whose ID, key or last error contains a text, or that have the text as their handle
+    /// or QUEUE/ID. Errors are those of dead, retrying and cancelled jobs. The named job and failed jobs come first. A node limits its work per request, so the search is complete only when
     /// <see cref="JobPage.Next"/> is null.
     /// </summary>
     /// <param name="text">The text. Case is ignored.</param>

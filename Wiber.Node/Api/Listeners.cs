@@ -28,6 +28,7 @@ internal sealed class Listeners(
     {
         options.AddServerHeader = false;
         options.Limits.MaxRequestBodySize = LingeringClose.BytesMax;
+        options.Limits.MaxRequestLineSize = ApiLimits.RequestLineBytesMax;
         options.Limits.MaxRequestHeaderCount = ApiLimits.RequestHeadersMax;
         options.Limits.MaxRequestHeadersTotalSize = ApiLimits.RequestHeadersBytesMax;
         options.Limits.RequestHeadersTimeout = HeadersTimeout;

@@ -116,7 +116,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
     [Parameter(ParameterSetName = ByFilter)]
     public SwitchParameter ByError { get; set; }
 
-    /// <summary>Finds jobs in all queues by a part of their ID or key, or of a dead or retrying job's error.</summary>
+    /// <summary>Finds jobs in all queues by their handle, or by a part of their ID, key or error.</summary>
     [Parameter(Mandatory = true, ParameterSetName = nameof(Search))]
     [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNullOrEmpty]

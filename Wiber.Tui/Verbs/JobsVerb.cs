@@ -57,7 +57,7 @@ internal static class JobsVerb
         };
         var search = new Option<string?>("--search")
         {
-            Description = "Find jobs in all queues by a part of their ID or key, or of a dead or retrying job's error.",
+            Description = "Find jobs in all queues by their handle, or by a part of their ID, key or error.",
             HelpName = "TEXT",
         };
         Array.ForEach<Option>([max, byError, search], verb.Options.Add);

@@ -21,7 +21,7 @@ internal sealed class FailedJobScan(MessageBroker broker, Caller caller, string 
 
     /// <summary>Also yields the other jobs that it passes, so that its caller can bound the work.</summary>
     /// <param name="first">The first position.</param>
-    /// <param name="status">Dead, retrying, or null for both.</param>
+    /// <param name="status">Dead, retrying, or null for both. A search also visits the cancelled jobs.</param>
     public IEnumerable<(string Topic, FoundJob Job)> List(JobId first, JobStatus? status)
     {
         foreach (int number in Read(jobs => jobs.ListTopics()).Where(number => number >= first.Partition.Topic))

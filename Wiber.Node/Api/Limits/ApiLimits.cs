@@ -18,6 +18,9 @@ internal static class ApiLimits
     /// <summary>Bytes of a request body.</summary>
     public const int BodyBytesMax = MessageBatchLimits.BatchBytesMax;
 
+    /// <summary>Bytes of a request line. A search text of 2,000 characters takes up to 18,000 when it is percent-encoded.</summary>
+    public const int RequestLineBytesMax = 32 * 1024;
+
     /// <summary>Headers of a request.</summary>
     public const int RequestHeadersMax = 100;
 

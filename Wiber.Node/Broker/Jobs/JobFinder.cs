@@ -63,13 +63,17 @@ internal sealed class JobFinder(ConsumerGroup group, JobQueue queue)
         [.. ListInState(from, partitionCount, status).Take(count)];
 
     /// <summary>
-    /// The next jobs of a partition that can be dead, retrying, or with null either. It includes those that it passes.
+    /// The next jobs of a partition that can be dead, retrying or cancelled; with null, dead or retrying. It includes those that it passes.
     /// </summary>
     public JobSpan[] ListFailed(JobId from, JobStatus? status, int count) =>
     [
-        .. queue.List(from, status == JobStatus.Dead ? [JobList.Dead] : status is null
-            ? [JobList.Retrying, JobList.Dead] : [JobList.Retrying])
-            .Take(count),
+        .. queue.List(from, status switch
+        {
+            null => [JobList.Retrying, JobList.Dead],
+            JobStatus.Dead => [JobList.Dead],
+            JobStatus.Cancelled => [JobList.Cancelled],
+            _ => [JobList.Retrying],
+        }).Take(count),
     ];
 
     public static JobStatus StatusOf(JobPhase phase) => phase switch

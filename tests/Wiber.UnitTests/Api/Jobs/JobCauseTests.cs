@@ -167,6 +167,25 @@ public sealed class JobCauseTests(GuardedNode node) : IClassFixture<GuardedNode>
     }
 
     [Fact]
+    public async Task A_search_finds_a_job_once_by_each_of_its_names_and_by_the_error_that_it_had_when_it_was_cancelled()
+    {
+        await Client.CreateQueueAsync(_queue, new QueuePolicy { Attempts = 1 });
+        OutgoingMessage job = OutgoingMessage.Text("x");
+        IReadOnlyList<PublishAnswer> started =
+            await Client.StartJobsAsync(_queue, [job with { Id = "kiln-1" }, job with { Id = "b" }, job with { Key = $"{_queue}@2" }]);
+        await DeadJobs.EndAsync(Client, _queue, 2, _ => "the kiln is cold");
+        await Client.CancelFailedJobsAsync(_queue, default);
+
+        Assert.Equal(["kiln-1", "b"], await SearchAsync(Client, "kiln"));
+        Assert.Equal(["b"], await SearchAsync(Client, $"{_queue}/b"));
+        Assert.Equal([started[2].Id], await SearchAsync(Client, $"{_queue}@2"));
+        Assert.Equal([started[2].Id], await SearchAsync(Client, started[2].Id!));
+        Assert.Empty(await SearchAsync(Client, $"{_queue}@3"));
+        Assert.Empty(await SearchAsync(Client, $"{_queue}[7]@0"));
+        Assert.Empty(await SearchAsync(Client, new string('\u6f22', JobError.CharsMax)));
+    }
+
+    [Fact]
     public async Task A_token_sees_only_the_errors_of_the_jobs_that_it_may_read()
     {
         foreach (string queue in (string[])["bank-pay", "shop-pay"])
@@ -183,6 +202,7 @@ public sealed class JobCauseTests(GuardedNode node) : IClassFixture<GuardedNode>
 
         Assert.Equal("secret of shop-pay", Assert.Single((await shop.Client.GetJobCausesAsync(null)).Causes).Text);
         Assert.Equal(["secret-shop-pay", "other"], await SearchAsync(shop.Client, "secret"));
+        Assert.Empty(await SearchAsync(shop.Client, "bank-pay@0"));
         Assert.Equal(
             "forbidden", (await Assert.ThrowsAsync<WiberApiException>(() => shop.Client.GetJobCausesAsync("bank-pay"))).Code);
         Assert.Equal(
