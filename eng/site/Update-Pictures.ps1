@@ -156,10 +156,10 @@ try {
     Save-View gateway-causes.png
 
     $load.Shell.Stop()
-    Open-View consensus 845 'Raft messages'
+    Open-View consensus 960 'Raft messages'
     Get-WiberNode | Where-Object Role -EQ Leader | Disconnect-WiberNode
     Start-Sleep 4
-    Open-View consensus 845 '(?s)healthy\s+2 of 3.*pre-vote'
+    Open-View consensus 960 '(?s)healthy\s+2 of 3.*pre-vote'
     Save-View gateway-consensus.png
 
     $pages = @(Get-Item "$root/README.md") + (Get-ChildItem "$root/docs" -Recurse -Filter *.md)

@@ -49,8 +49,13 @@ namespace Wiber.Gateway;
 [JsonSerializable(typeof(OrderingFrame))]
 [JsonSerializable(typeof(DeliveriesFrame))]
 [JsonSerializable(typeof(PeerMessagesFrame))]
+[JsonSerializable(typeof(RaftEventsFrame))]
 [JsonSerializable(typeof(MessagesFrame))]
 [JsonSerializable(typeof(LogFrame))]
+[JsonSerializable(typeof(JobLinesFrame))]
+[JsonSerializable(typeof(TopicView))]
+[JsonSerializable(typeof(string[]))]
+[JsonSerializable(typeof(bool[]))]
 [JsonSerializable(typeof(NoticeFrame))]
 [JsonSerializable(typeof(FailureFrame))]
 internal sealed partial class GatewayJsonContext : JsonSerializerContext;

@@ -150,7 +150,7 @@ public sealed class CausePageTests(DashboardFixture fixture) : DashboardTests(fi
         await Client.CreateQueueAsync("letters");
         IPage page = await Browser.OpenAsync("queues/letters");
         await Press(page, "Start job");
-        await page.GetByLabel("Payload, as text or JSON").FillAsync("""{"to":12345678901234567890}""");
+        await page.GetByLabel("Payload", new() { Exact = true }).FillAsync("""{"to":12345678901234567890}""");
         await page.GetByRole(AriaRole.Dialog).GetByLabel("Id", new() { Exact = true }).FillAsync("welcome-4711");
         await Press(page, "Start");
         await Expect(page.GetByRole(AriaRole.Dialog, new() { Name = "Job welcome-4711" })).ToContainTextAsync(
@@ -158,7 +158,7 @@ public sealed class CausePageTests(DashboardFixture fixture) : DashboardTests(fi
         await page.Keyboard.PressAsync("Escape");
 
         await page.GetByRole(AriaRole.Link, new() { Name = "Search" }).ClickAsync();
-        await page.GetByLabel("A part of its id").FillAsync("COME-47");
+        await page.GetByLabel("A name, or a part").FillAsync("COME-47");
         await page.Keyboard.PressAsync("Enter");
 
         await Expect(page.Locator("#section-search .place")).ToHaveTextAsync(["welcome-4711"]);

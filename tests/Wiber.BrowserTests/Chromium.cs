@@ -19,8 +19,10 @@ internal static class Chromium
         new[] { Environment.GetEnvironmentVariable(PathVariable), "/usr/bin/chromium-headless-shell", "/usr/bin/chromium" }
             .FirstOrDefault(path => !string.IsNullOrEmpty(path) && File.Exists(path));
 
-    public static Task<IBrowser> LaunchAsync(IPlaywright playwright) => playwright.Chromium.LaunchAsync(
-        new BrowserTypeLaunchOptions { ExecutablePath = FilePath, Args = Arguments, Headless = true });
+    /// <summary>If FIREFOX names that browser, it runs the tests instead, over WebDriver BiDi.</summary>
+    public static Task<IBrowser> LaunchAsync(IPlaywright playwright) => Environment.GetEnvironmentVariable("FIREFOX") is { Length: > 0 } firefox
+        ? playwright.Firefox.LaunchAsync(new BrowserTypeLaunchOptions { ExecutablePath = firefox, Channel = "moz-firefox", Headless = true })
+        : playwright.Chromium.LaunchAsync(new BrowserTypeLaunchOptions { ExecutablePath = FilePath, Args = Arguments, Headless = true });
 }
 
 /// <summary>A browser that runs, for pages of any number of dashboards.</summary>
@@ -42,7 +44,7 @@ internal sealed class RunningBrowser : IAsyncDisposable
     }
 
     /// <summary>The pages of the dashboard at an address.</summary>
-    public DashboardBrowser Open(Uri address) => new(_browser, address);
+    public DashboardBrowser Open(Uri address, string? token = null) => new(_browser, address, token);
 
     public async ValueTask DisposeAsync()
     {

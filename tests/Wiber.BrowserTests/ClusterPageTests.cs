@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using Wiber.Client;
 using Wiber.Client.Configuration;
@@ -60,7 +59,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         string next = await FindLeaderAsync(page, except: leader);
         await Expect(page.Locator("#facts")).ToContainTextAsync($"leader {next}");
         await page.Locator($".node[data-node={leader}][data-role=down]").WaitForAsync();
-        await page.Locator(".changes").GetByText($"{next} leads term").First.WaitForAsync();
+        await page.Locator(".changes").GetByText($"{next} leads in term").First.WaitForAsync();
 
         await page.GetByRole(AriaRole.Button, new() { Name = $"Kill {next}" }).ClickAsync();
         await Expect(page.Locator("dialog .effect.bad")).ToContainTextAsync("No majority will remain");
@@ -239,7 +238,7 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
         await page.Locator("#section-messages .browser .state.error").WaitForAsync();
         await page.GetByLabel("More sections").ClickAsync();
         await page.GetByRole(AriaRole.Link, new() { Name = "Chat" }).ClickAsync();
-        await Expect(page.Locator(".chat-status")).ToHaveTextAsync(new Regex("reached|answer"));
+        await Expect(page.Locator(".chat-status")).ToContainTextAsync("Waiting for the cluster");
 
         await new ClusterControl(_config).StartAsync(CancellationToken.None);
         await page.GetByLabel("Message", new() { Exact = true }).FillAsync("back again");

@@ -5,7 +5,8 @@ namespace Wiber.BrowserTests;
 /// <summary>The pages of one dashboard. Whatever a page complains of is kept, and so is whom it asked.</summary>
 /// <param name="browser">Shows them, each apart from all others.</param>
 /// <param name="root">Where the dashboard is.</param>
-internal sealed class DashboardBrowser(IBrowser browser, Uri root) : IAsyncDisposable
+/// <param name="token">The token with which every page logs in, or null.</param>
+internal sealed class DashboardBrowser(IBrowser browser, Uri root, string? token = null) : IAsyncDisposable
 {
     /// <summary>Only a broken page needs so long, or a machine that has other things to do.</summary>
     public const float PatienceMs = 60_000;
@@ -77,7 +78,9 @@ internal sealed class DashboardBrowser(IBrowser browser, Uri root) : IAsyncDispo
     /// <summary>A page that nothing is asked for yet.</summary>
     public async Task<IPage> NewPageAsync(BrowserNewContextOptions? options = null)
     {
-        IBrowserContext context = await browser.NewContextAsync(options ?? new BrowserNewContextOptions());
+        options = new BrowserNewContextOptions(options ?? new()) { IgnoreHTTPSErrors = root.Scheme == Uri.UriSchemeHttps };
+        options.HttpCredentials ??= token is null ? null : new HttpCredentials { Username = "anyone", Password = token };
+        IBrowserContext context = await browser.NewContextAsync(options);
         _contexts.Add(context);
         context.SetDefaultTimeout(PatienceMs);
         IPage page = await context.NewPageAsync();

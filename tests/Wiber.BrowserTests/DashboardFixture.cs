@@ -1,4 +1,6 @@
+using System.Net;
 using Microsoft.Playwright;
+using Wiber.Client;
 using Wiber.Client.Processes;
 using Wiber.Gateway.Hosting;
 using Wiber.Testing;
@@ -8,6 +10,9 @@ namespace Wiber.BrowserTests;
 /// <summary>What the tests share: a browser, and a cluster with a gateway, started for the first test that needs them.</summary>
 public sealed class DashboardFixture : IAsyncLifetime
 {
+    /// <summary>With WIBER_BROWSER_TLS, the shared gateway has TLS and tokens. It then listens on all addresses, as TLS requires.</summary>
+    private readonly TestSecurity? _security = Environment.GetEnvironmentVariable("WIBER_BROWSER_TLS") is null ? null : TestSecurity.OfNetwork();
+
     private RunningBrowser? _browser;
     private GatewayHost? _gateway;
     private IPage? _scriptPage;
@@ -36,9 +41,15 @@ public sealed class DashboardFixture : IAsyncLifetime
     /// <summary>The pages of the dashboard that tests share, for one of them.</summary>
     internal async Task<DashboardBrowser> OpenSharedAsync()
     {
-        Cluster ??= await TestCluster.StartAsync(profile: TestProfile.Local);
-        _gateway ??= await GatewayHost.StartAsync(new GatewayOptions { Cluster = Cluster.Config, Port = FreePorts.Pick(1)[0] });
-        return Open(_gateway.Address);
+        Cluster ??= await TestCluster.StartAsync(security: _security, profile: TestProfile.Local);
+        _gateway ??= await GatewayHost.StartAsync(new GatewayOptions
+        {
+            Cluster = Cluster.Config,
+            Port = FreePorts.Pick(1)[0],
+            Address = _security is null ? IPAddress.Loopback : IPAddress.Any,
+            Client = new WiberClientOptions { Token = _security?.AdminToken },
+        });
+        return _browser!.Open(_gateway.Address, _security?.AdminToken);
     }
 
     /// <summary>
@@ -47,7 +58,7 @@ public sealed class DashboardFixture : IAsyncLifetime
     /// </summary>
     internal async Task<IPage> OpenEmptyAsync()
     {
-        _scriptPage ??= await Open(_gateway!.Address).NewPageAsync();
+        _scriptPage ??= await (await OpenSharedAsync()).NewPageAsync();
         await _scriptPage.GotoAsync(new Uri(_gateway!.Address, "/healthz").AbsoluteUri);
         return _scriptPage;
     }

@@ -17,8 +17,8 @@ public sealed class DeadLetterPageTests(DashboardFixture fixture) : DashboardTes
     {
         WiberClient client = Cluster.Client;
         await client.PublishAsync("bills", [.. Enumerable.Range(0, 4).Select(i => OutgoingMessage.Text($"bill {i}"))]);
-        await GiveUpAsync("charge", "bills", count: 3, "no price\n<b>not markup</b>");
-        await GiveUpAsync("archive", "bills", count: 1, "no room");
+        await GiveUpAsync(client, "charge", "bills", count: 3, "no price\n<b>not markup</b>");
+        await GiveUpAsync(client, "archive", "bills", count: 1, "no room");
 
         IPage page = await Browser.OpenAsync("dead");
         ILocator section = page.Locator("#section-dead");
@@ -53,9 +53,8 @@ public sealed class DeadLetterPageTests(DashboardFixture fixture) : DashboardTes
     }
 
     /// <summary>A group that gives up the first messages of a topic.</summary>
-    private async Task GiveUpAsync(string group, string topic, int count, string reason)
+    internal static async Task GiveUpAsync(WiberClient client, string group, string topic, int count, string reason)
     {
-        WiberClient client = Cluster.Client;
         GroupAssignment joined = await client.JoinGroupAsync(group, "m", new GroupJoin { Topics = [topic] });
         for (int offset = 0; offset < count; offset++)
         {

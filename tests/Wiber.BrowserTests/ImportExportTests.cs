@@ -75,6 +75,56 @@ public sealed class ImportExportTests(DashboardFixture fixture) : DashboardTests
     }
 
     [BrowserFact]
+    public async Task The_copies_of_an_export_are_equal_for_every_content_type_and_field()
+    {
+        await Cluster.Client.PublishAsync("any-out", [.. AnyMessages.Create(seed: 1, count: 600)]);
+        IPage page = await Browser.OpenAsync("messages/any-out");
+
+        string export = await ExportAsync(page, "any-out", "jsonl", "600 messages saved.", count: "1000");
+        await OpenUploadAsync(page, "any-in");
+        Assert.Equal("600 messages stored.", await UploadAsync(page, "any.jsonl", await File.ReadAllBytesAsync(export)));
+
+        IReadOnlyList<Message> originals = await ReadAsync("any-out");
+        IReadOnlyList<Message> copies = await ReadAsync("any-in");
+        Assert.Equal(originals.Select(Describe), copies.Select(Describe));
+        Assert.Equal(
+            originals.Select(each => (OutgoingMessage.Copy(each).Id, each.ClientTimestamp, each.GetClock())),
+            copies.Select(each => (each.Id, each.ClientTimestamp, each.GetClock())));
+    }
+
+    [BrowserFact]
+    public async Task A_message_that_is_sent_again_is_equal_for_every_content_type_and_field()
+    {
+        OutgoingMessage[] messages =
+            [OutgoingMessage.Binary("""{"n":1}"""u8.ToArray(), "application/cloudevents+json"), .. AnyMessages.Create(seed: 2, count: 25)];
+        await Cluster.Client.PublishAsync("any-again", messages);
+        await Cluster.WaitForCatchUpAsync();
+        IPage page = await Browser.OpenAsync("messages/any-again");
+
+        for (int offset = 0; offset < messages.Length; offset++)
+        {
+            await page.VisitAsync($"messages/any-again?open=0@{offset}");
+            await page.Button("Send again").PressAsync("Enter");
+            await page.Button("Publish").PressAsync("Enter");
+            await page.GetByText($"stored as any-again/0 @ {messages.Length + offset} ").WaitForAsync();
+        }
+
+        string[] stored = [.. (await ReadAsync("any-again")).Select(Describe)];
+        Assert.Equal(stored[..messages.Length], stored[messages.Length..]);
+    }
+
+    [BrowserFact]
+    public async Task A_CSV_file_is_not_published_until_a_format_is_chosen()
+    {
+        IPage page = await Browser.OpenAsync("messages/tables");
+        await OpenUploadAsync(page, "tables");
+
+        Assert.StartsWith("A CSV export cannot be published", await UploadAsync(page, "out.csv", "a,b\r\n1,2"u8.ToArray()), StringComparison.Ordinal);
+
+        await Assert.ThrowsAsync<WiberApiException>(() => ReadAsync("tables"));
+    }
+
+    [BrowserFact]
     public async Task An_export_reports_that_it_was_cut_only_if_messages_were_left_out()
     {
         await Cluster.Client.PublishAsync("cut", [.. Enumerable.Range(0, 101).Select(i => OutgoingMessage.Text($"number {i}"))]);
@@ -95,23 +145,25 @@ public sealed class ImportExportTests(DashboardFixture fixture) : DashboardTests
 
     private static string Describe(Message message)
     {
+        static string Hex(ReadOnlyMemory<byte>? bytes) => bytes is { } some ? Convert.ToHexString(some.Span) : "null";
+
         OutgoingMessage copy = OutgoingMessage.Copy(message);
         return string.Join(
             '|',
-            copy.IsPayloadNull ? "null" : Convert.ToHexString(copy.Payload.Span),
-            copy.ContentType,
-            copy.Key ?? Convert.ToHexString(copy.KeyBytes.GetValueOrDefault().Span),
-            copy.Sender,
-            string.Join(',', copy.Headers ?? new Dictionary<string, string>()),
-            string.Join(',', copy.HeaderList?.Select(header => header.Name) ?? []));
+            copy.IsPayloadNull ? "null" : Hex(copy.Payload),
+            copy.ContentType ?? "null",
+            copy.Key ?? Hex(copy.KeyBytes),
+            copy.Sender ?? "null",
+            copy.Recipient ?? "null",
+            string.Join(',', message.GetHeaders().Select(header => $"{header.Name}={header.Value}/{header.IsNull}/{Hex(header.Bytes)}")));
     }
 
-    /// <summary>Exports at most 100 messages, and returns the path of the file.</summary>
-    private static async Task<string> ExportAsync(IPage page, string topic, string format, string? status = null)
+    /// <summary>Exports messages, and returns the path of the file.</summary>
+    private static async Task<string> ExportAsync(IPage page, string topic, string format, string? status = null, string count = "100")
     {
         await page.GetByRole(AriaRole.Button, new() { Name = "Export" }).ClickAsync();
         await page.GetByLabel("Format").SelectOptionAsync(format);
-        await page.GetByLabel("At most").SelectOptionAsync("100");
+        await page.GetByLabel("At most").SelectOptionAsync(count);
         IDownload file = await page.RunAndWaitForDownloadAsync(
             () => page.GetByRole(AriaRole.Button, new() { Name = "Save as file" }).PressAsync("Enter"));
         Assert.Equal($"{topic}.{format}", file.SuggestedFilename);
@@ -142,5 +194,5 @@ public sealed class ImportExportTests(DashboardFixture fixture) : DashboardTests
     }
 
     private async Task<IReadOnlyList<Message>> ReadAsync(string topic) =>
-        (await Cluster.Client.FetchAsync(topic, FetchStart.Earliest, consistency: ReadConsistency.Linearizable)).Messages;
+        (await Cluster.Client.FetchAsync(topic, FetchStart.Earliest, limit: 1_000, consistency: ReadConsistency.Linearizable)).Messages;
 }

@@ -10,12 +10,12 @@ namespace Wiber.BrowserTests;
 public sealed class ListPageTests(DashboardFixture fixture) : DashboardTests(fixture)
 {
     [BrowserFact]
-    public async Task A_schedule_shows_times_in_its_zone_and_is_run_paused_and_resumed()
+    public async Task A_schedule_shows_times_in_the_browsers_zone_and_is_run_paused_and_resumed()
     {
         await Cluster.Client.CreateScheduleAsync("leap", "30 2 29 2 *", "leaps", "jump", new() { TimeZone = "Asia/Tokyo" });
         IPage page = await Browser.OpenAsync("schedules?filter=leap", new() { TimezoneId = "America/Lima" });
         ILocator row = page.Locator("#section-schedules tbody tr");
-        await Expect(row).ToContainTextAsync("-02-29 02:30:00");
+        await Expect(row).ToContainTextAsync("-02-28 12:30:00");
         await Expect(row.GetByRole(AriaRole.Link)).ToHaveTextAsync("topic leaps");
         await AxeCheck.PassOnDeskAndPhoneAsync(page, "schedules");
 
@@ -30,7 +30,6 @@ public sealed class ListPageTests(DashboardFixture fixture) : DashboardTests(fix
         await row.GetByRole(AriaRole.Link).ClickAsync();
         await Expect(page.Locator(".messages .payload")).ToHaveTextAsync(["jump"]);
 
-        Assert.Equal("2026-01-31 12:00:00 UTC", await CallAsync("schedules/zone.js", "m => m.timeInZone('2026-01-31T12:00:00Z', 'Mars/Olympus')"));
         Assert.Empty(Browser.Complaints);
     }
 

@@ -166,9 +166,6 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await Cluster.WaitForCatchUpAsync();
 
         IPage page = await Browser.OpenAsync("schedules?filter=dusk");
-
-        // The record of a job that has ended needs no request for its lines.
-        await page.RouteAsync(url => url.Contains("/jobs/lines", StringComparison.Ordinal), route => route.AbortAsync());
         await Expect(page.Locator(".runs a")).ToHaveTextAsync("dead");
         await AxeCheck.PassOnDeskAndPhoneAsync(page, "a schedule's runs");
         await page.Locator(".runs a").ClickAsync();
@@ -228,7 +225,7 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
 
         await Expect(page.GetByLabel("Output")).ToHaveTextAsync("<b>first</b>");
         seen.SetResult();
-        await Expect(page.GetByLabel("Output")).ToHaveTextAsync("the result");
+        await Expect(page.GetByLabel("Stored record")).ToHaveTextAsync("the result");
         await page.Keyboard.PressAsync("Escape");
         await page.GetByRole(AriaRole.Combobox, new() { Name = "Period of the chart" }).SelectOptionAsync("30 days");
         await page.GetByRole(AriaRole.Img, new() { Name = "Jobs per hour: done 0, dead 1" }).WaitForAsync();
@@ -251,7 +248,7 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await FailingWorker.RunAsync(client, "films", "films");
 
         await Expect(dialog.Locator("dd").First).ToHaveTextAsync("dead");
-        await Expect(dialog.GetByLabel("Output")).ToHaveTextAsync("<b>disk</b> full");
+        await Expect(dialog.GetByLabel("Output")).ToContainTextAsync("<b>disk</b> full");
         await Expect(dialog.GetByText("Retry now")).ToBeEnabledAsync();
         await client.DeleteGroupAsync("films");
         await dialog.GetByText("Not current: ").WaitForAsync();

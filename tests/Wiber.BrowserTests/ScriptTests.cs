@@ -36,9 +36,9 @@ public sealed class ScriptTests(DashboardFixture fixture) : DashboardTests(fixtu
             {"messages":[{"key":"payload","payload":{"a":12345678901234567890,"payload":[1.10,"}\\\""]},"contentType":"application/json"},
             {"payload":"a\"b","contentType":null},{"contentType":"application/json; x=y","payload":"s"}],"cursor":"0-3"}
             """;
-        Assert.Equal("""{"a":12345678901234567890,"payload":[1.10,"}\\\""]}|a"b|"s" """.TrimEnd(), await CallAsync(
+        Assert.Equal(answer.Replace("\n", "", StringComparison.Ordinal), await CallAsync(
             "messages/written.js",
-            $"m => m.parseMessages({JsonSerializer.Serialize(answer)}).messages.map(each => each.payload).join('|')"));
+            $$"""m => `{"messages":[${m.parseLines({{JsonSerializer.Serialize(answer)}}).messages.join()}],"cursor":"0-3"}`"""));
         Assert.Equal("\"a\"=1.10|\"b\"=[{ },\"x,\"]|{ }|\"x,\"", await CallAsync("messages/written.js", """
             m => [
               ...m.membersOf('{"a":1.10, "b":[{ },"x,"]}').map(each => `${each.name}=${each.value}`),
@@ -68,7 +68,7 @@ public sealed class ScriptTests(DashboardFixture fixture) : DashboardTests(fixtu
     }
 
     [BrowserFact]
-    public async Task Roles_become_stretches_and_changes_of_leadership()
+    public async Task Roles_become_stretches()
     {
         const string points = """
             [[0, 'leader', 1, 'follower', 1], [400, 'leader', 1, 'follower', 1], [800, 'down', null, 'candidate', 2],
@@ -77,10 +77,6 @@ public sealed class ScriptTests(DashboardFixture fixture) : DashboardTests(fixtu
             """;
         Assert.Equal("follower:0-800|candidate:800-1200|leader:1200-1200", await CallAsync(
             "consensus/roles.js", $"m => m.segments({points}, 'n2').map(s => `${{s.role}}:${{s.from}}-${{s.to}}`).join('|')"));
-        Assert.Equal("800:null|1200:n2 after 400", await CallAsync(
-            "consensus/roles.js",
-            $"m => m.leaderChanges({points})"
-            + ".map(c => c.leader ? `${c.at}:${c.leader} after ${c.withoutMs}` : `${c.at}:null`).join('|')"));
     }
 
     [BrowserFact]

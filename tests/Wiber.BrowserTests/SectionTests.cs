@@ -170,7 +170,7 @@ public sealed class SectionTests(DashboardFixture fixture) : DashboardTests(fixt
         string next = Cluster.NodeIds.First(id => id != before);
         await Cluster.Client.MoveLeaderAsync(next);
         IPage page = await Browser.OpenAsync();
-        await Expect(page.Locator(".changes").First).ToContainTextAsync($"{next} leads term");
+        await Expect(page.Locator(".changes").First).ToContainTextAsync($"{next} leads in term");
     }
 
     [BrowserFact]

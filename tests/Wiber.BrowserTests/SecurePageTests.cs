@@ -2,6 +2,7 @@ using Microsoft.Playwright;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Processes;
+using Wiber.Client.Security;
 using Wiber.Gateway.Hosting;
 using Wiber.Testing;
 using static Microsoft.Playwright.Assertions;
@@ -46,7 +47,7 @@ public sealed class SecurePageTests(DashboardFixture fixture, SecurePageTests.Fi
     public async Task Who_is_connected_with_which_token_is_shown()
     {
         IPage page = await _browser!.OpenAsync("clients", LogIn(secure.Security.AdminToken!));
-        ILocator gateway = page.GetByRole(AriaRole.Row).Filter(new() { HasText = "Wiber.Client" }).Filter(new() { HasText = "admin" });
+        ILocator gateway = page.GetByRole(AriaRole.Row).Filter(new() { HasText = "Wiber.Client" }).Filter(new() { HasText = "admin (admin)" });
         await Expect(gateway).ToContainTextAsync("HTTP");
         await Expect(gateway).ToContainTextAsync("admin (admin)");
         await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Table: Tokens" }).Locator("tbody .name"))
@@ -89,6 +90,61 @@ public sealed class SecurePageTests(DashboardFixture fixture, SecurePageTests.Fi
         finally
         {
             await client.RevokeTokenAsync("shop");
+        }
+    }
+
+    [BrowserFact]
+    public async Task A_monitor_token_is_told_that_it_may_not_read_messages()
+    {
+        await secure.Cluster.Client.PublishAsync("confidential", OutgoingMessage.Text("x"));
+
+        IPage page = await _browser!.OpenAsync("cluster", LogIn(secure.Security.Tokens[ApiRole.Monitor]));
+
+        await page.GetByText("This token may not read the messages.").WaitForAsync();
+    }
+
+    [BrowserFact]
+    public async Task A_token_is_offered_only_the_buttons_that_it_may_use()
+    {
+        WiberClient client = secure.Cluster.Client;
+        await FailingQueue.CreateAsync(client, "team.jobs", "team.rows");
+        await client.CreateScheduleAsync("team.nightly", "0 2 29 2 *", "team.rows", "x");
+        await client.PublishAsync("team.news", OutgoingMessage.Text("x"));
+        await DeadLetterPageTests.GiveUpAsync(client, "team.readers", "team.news", 1, "no price");
+        await secure.Cluster.WaitForCatchUpAsync();
+
+        // For each page: a text that needs its data, the buttons of the role write, and the further ones of admin.
+        (string Address, string Shows, string[] Write, string[] Admin)[] pages =
+        [
+            ("overview", "Show causes", ["Retry all team.jobs"], []),
+            ("queues/team.jobs", "row-1", ["Start job", "Retry now", "Cancel jobs", "Retry all"], ["Pause", "Delete"]),
+            ("queues/team.jobs?job=row-1", "Last error", ["Cancel job"], []),
+            ("schedules", "team.nightly", [], ["Run now team.nightly", "Pause team.nightly"]),
+            ("messages/team.news?open=0@0", "Hybrid clock", ["New message", "Publish file", "Send again"], ["Delete"]),
+            ("topics?filter=team", "team.news", [], ["New topic"]),
+            ("topics/team.news", "First offset", [], ["Settings", "Empty", "Delete"]),
+            ("dead/team.news.dead", "no price", ["Send back"], ["Remove"]),
+            ("groups/team.readers", "Next offset", [], ["Pause", "Reset offsets", "Delete"]),
+            ("chat/team.news", "anonymous", ["Send"], []),
+        ];
+        foreach (string role in (string[])["read", "write", "admin"])
+        {
+            TokenChange created = await client.CreateTokenAsync(new NewToken { Name = $"{role}-team", Role = role, Topics = ["team.*"], Groups = ["team.*"] });
+            IPage page = await _browser!.OpenAsync("overview", LogIn(created.Token!));
+            await page.Locator(".fact-token").WaitForAsync();
+            foreach ((string address, string shows, string[] write, string[] admin) in pages)
+            {
+                await page.VisitAsync(address);
+                await page.GetByText(shows).Locator("visible=true").First.WaitForAsync();
+                foreach (string name in write.Concat(admin))
+                {
+                    bool isAllowed = role == "admin" || (role == "write" && write.Contains(name));
+                    await Expect(page.Button(name).First).ToBeVisibleAsync(new() { Visible = isAllowed });
+                }
+            }
+
+            await page.CloseAsync();
+            await client.RevokeTokenAsync(created.Name);
         }
     }
 

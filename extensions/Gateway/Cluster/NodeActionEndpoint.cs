@@ -18,6 +18,13 @@ internal sealed class NodeActionEndpoint(GatewayContext gateway)
         string id = (string)context.Request.RouteValues["id"]!;
         string action = (string)context.Request.RouteValues["action"]!;
         NodeControl process = gateway.FindControl(id);
+        if (action == "sync-time")
+        {
+            await JsonAnswer.WriteAsync(
+                context, await SyncTimeAsync(process, context.RequestAborted), GatewayJsonContext.Default.NodeActionAnswer);
+            return;
+        }
+
         string done = action switch
         {
             "start" => await StartAsync(process),
@@ -30,7 +37,6 @@ internal sealed class NodeActionEndpoint(GatewayContext gateway)
             "cut" => await CutAsync(process, context),
             "slow" => await SlowAsync(process, context),
             "heal" => await HealAsync(process, context.RequestAborted),
-            "sync-time" => await SyncTimeAsync(process, context.RequestAborted),
             "force-ordering" => await ForceOrderingAsync(process, context),
             _ => throw new ProblemException(new GatewayProblem(
                 StatusCodes.Status404NotFound, "unknown_path",
@@ -65,7 +71,8 @@ internal sealed class NodeActionEndpoint(GatewayContext gateway)
     private async Task<string> LeadAsync(string id, CancellationToken cancellationToken)
     {
         string leader = await gateway.Client.MoveLeaderAsync(id, cancellationToken);
-        return leader == id ? "made leader" : $"not made leader: {leader} leads";
+        return leader == id ? "made leader" : throw new ProblemException(
+            new GatewayProblem(StatusCodes.Status409Conflict, "node_control_failed", $"{id} did not become the leader; {leader} leads"));
     }
 
     /// <summary>Cuts a node off from the peers that the body names, or from all without a body.</summary>
@@ -92,12 +99,14 @@ internal sealed class NodeActionEndpoint(GatewayContext gateway)
         return "healed";
     }
 
-    private async Task<string> SyncTimeAsync(NodeControl process, CancellationToken cancellationToken)
+    private async Task<NodeActionAnswer> SyncTimeAsync(NodeControl process, CancellationToken cancellationToken)
     {
         NodeTime time = await gateway.Client.SyncTimeAsync(process.Node.ClientUri, cancellationToken);
         int reached = time.Peers.Count(peer => peer.Reached);
         string bound = time.BoundUs is { } us ? $"±{us / 1000.0:0.0} ms" : "no bound";
-        return FormattableString.Invariant($"synchronized: {reached} of {time.Peers.Count} peers answered, {bound}");
+        return reached == time.Peers.Count
+            ? new("ok", process.Node.Id, FormattableString.Invariant($"synchronized: {reached} of {reached} peers answered, {bound}"))
+            : new("partial", process.Node.Id, $"no response from {string.Join(", ", time.Peers.Where(peer => !peer.Reached).Select(peer => peer.Node))}");
     }
 
     private async Task<string> ForceOrderingAsync(NodeControl process, HttpContext context)
@@ -119,7 +128,7 @@ internal sealed class NodeActionEndpoint(GatewayContext gateway)
 }
 
 /// <summary>The answer to <c>POST /cluster/node/{id}/{action}</c>.</summary>
-/// <param name="Status"><c>ok</c>.</param>
+/// <param name="Status"><c>ok</c>; <c>partial</c> if <c>sync-time</c> did not reach every peer.</param>
 /// <param name="Node">The node.</param>
 /// <param name="Action">What was done to it.</param>
 internal sealed record NodeActionAnswer(string Status, string Node, string Action);

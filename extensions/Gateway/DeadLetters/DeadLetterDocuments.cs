@@ -1,5 +1,4 @@
 using Wiber.Client.Api;
-using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Live.Documents;
 
 namespace Wiber.Gateway.DeadLetters;
@@ -56,9 +55,9 @@ internal sealed record LetterView
 
     public required long FromOffset { get; init; }
 
-    public static LetterView Of(DeadLetter letter) => new()
+    public static LetterView Of(DeadLetter letter, FetchAnswer response) => new()
     {
-        Message = MessageHead.Of(letter.Message, GatewayLimits.HeadCharsMax),
+        Message = MessageHead.Of(letter.Message, response),
         Group = letter.Group,
         Reason = Cut(letter.Reason, ReasonCharsMax),
         Attempts = letter.Attempts,
@@ -76,14 +75,15 @@ internal sealed record LetterChoice(IReadOnlyList<LetterPlace>? Letters)
     public const int LettersMax = 500;
 }
 
-/// <summary>Where a dead letter is in its topic.</summary>
-internal sealed record LetterPlace(int Partition, long Offset);
+/// <summary>Where a dead letter is in its topic. With a topic number, a recreated topic does not have it.</summary>
+internal sealed record LetterPlace(int Partition, long Offset, int? TopicNumber = null);
 
 /// <summary>What came of it.</summary>
 /// <param name="Done">Letters that were sent back, or removed.</param>
 /// <param name="Kept">Those of them that are still among the dead letters: the gateway's token may not delete.</param>
 /// <param name="Errors">The others.</param>
-internal sealed record LettersDone(int Done, int Kept, IReadOnlyList<LetterError> Errors);
+/// <param name="Warnings">One for each cancelled job that runs again.</param>
+internal sealed record LettersDone(int Done, int Kept, IReadOnlyList<LetterError> Errors, IReadOnlyList<string> Warnings);
 
 /// <summary>Why nothing came of a letter.</summary>
 internal sealed record LetterError(int Partition, long Offset, string Error);

@@ -15,9 +15,6 @@ internal sealed class DeadLettersEndpoint(GatewayContext gateway)
     private const int LettersDefault = 100;
     private const int ChoiceBytesMax = 64 * 1024;
 
-    /// <summary>Letters that are sent back or removed at a time: each is a change or two of the cluster.</summary>
-    private const int AtOnceMax = 32;
-
     private readonly DeadLetterCounter _counter = new(gateway.Client);
 
     public async Task HandleSummaryAsync(HttpContext context) => await JsonAnswer.WriteAsync(
@@ -43,7 +40,8 @@ internal sealed class DeadLettersEndpoint(GatewayContext gateway)
             },
             consistency: ReadConsistency.Leader,
             cancellationToken: context.RequestAborted);
-        LetterView[] letters = [.. answer.Messages.Select(DeadLetter.Find).OfType<DeadLetter>().Select(LetterView.Of).Reverse()];
+        LetterView[] letters =
+            [.. answer.Messages.Select(DeadLetter.Find).OfType<DeadLetter>().Select(letter => LetterView.Of(letter, answer)).Reverse()];
         await JsonAnswer.WriteAsync(
             context, new DeadLetterPage(letters, answer.Before), GatewayJsonContext.Default.DeadLetterPage);
     }
@@ -51,10 +49,10 @@ internal sealed class DeadLettersEndpoint(GatewayContext gateway)
     public async Task HandleActionAsync(HttpContext context)
     {
         string topic = TopicOf(context);
-        Func<LetterPlace, CancellationToken, Task<bool>> act = context.Request.RouteValues["action"] switch
+        bool sendsBack = context.Request.RouteValues["action"] switch
         {
-            "send-back" => (place, token) => SendBackAsync(topic, place, token),
-            "remove" => (place, token) => RemoveAsync(topic, place, token),
+            "send-back" => true,
+            "remove" => false,
             var other => throw new ProblemException(new GatewayProblem(
                 StatusCodes.Status404NotFound, "unknown_path", $"unknown action \"{other}\"; use send-back or remove")),
         };
@@ -66,45 +64,53 @@ internal sealed class DeadLettersEndpoint(GatewayContext gateway)
                 + $"0, \"offset\": 3}}]}}"));
         }
 
-        int done = 0;
-        int kept = 0;
-        var errors = new List<LetterError>();
-        foreach (LetterPlace[] some in chosen.Chunk(AtOnceMax))
+        // The work continues if the caller disconnects.
+        LettersDone result = await ChangeAsync(topic, chosen, sendsBack, gateway.Ending);
+        await JsonAnswer.WriteAsync(context, result, GatewayJsonContext.Default.LettersDone);
+    }
+
+    /// <summary>As <c>wiber dead send-back --all</c>: oldest first, one at a time, and none overtakes a letter that has failed.</summary>
+    private async Task<LettersDone> ChangeAsync(
+        string topic, IEnumerable<LetterPlace> chosen, bool sendsBack, CancellationToken cancellationToken)
+    {
+        (int done, int kept, bool isStopped) = (0, 0, false);
+        List<LetterError> errors = [];
+        List<string> warnings = [];
+        foreach (LetterPlace place in chosen.Distinct().OrderBy(each => (each.Partition, each.Offset)))
         {
-            // What was begun is seen to its end, whether the one who asked waits or not.
-            foreach ((LetterPlace place, bool isRemoved, string? error) in await Task.WhenAll(
-                some.Select(place => TryAsync(act, place, gateway.Ending))))
+            if (isStopped)
             {
-                if (error is not null)
+                errors.Add(new LetterError(place.Partition, place.Offset, "skipped, because an earlier dead letter has failed"));
+                continue;
+            }
+
+            try
+            {
+                DeadLetter letter = await ReadAsync(topic, place, cancellationToken);
+                if (sendsBack)
                 {
-                    errors.Add(new LetterError(place.Partition, place.Offset, error));
+                    string? warning = await gateway.Client.FindSendBackWarningAsync(letter, cancellationToken);
+                    kept += (await gateway.Client.SendBackAsync(letter, cancellationToken)).IsRemoved ? 0 : 1;
+                    warnings.AddRange(warning is null ? [] : [warning]);
                 }
                 else
                 {
-                    done++;
-                    kept += isRemoved ? 0 : 1;
+                    await gateway.Client.DeleteMessageAsync(topic, place.Partition, place.Offset, cancellationToken);
                 }
+
+                done++;
+            }
+            catch (WiberApiException error)
+            {
+                errors.Add(new LetterError(place.Partition, place.Offset, error.Detail));
+                isStopped = error.Code != WiberErrorCodes.UnknownMessage;
             }
         }
 
-        await JsonAnswer.WriteAsync(context, new LettersDone(done, kept, errors), GatewayJsonContext.Default.LettersDone);
+        return new LettersDone(done, kept, errors, warnings);
     }
 
-    private static async Task<(LetterPlace Place, bool IsRemoved, string? Error)> TryAsync(
-        Func<LetterPlace, CancellationToken, Task<bool>> act, LetterPlace place, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return (place, await act(place, cancellationToken), null);
-        }
-        catch (WiberApiException error)
-        {
-            return (place, false, error.Detail);
-        }
-    }
-
-    /// <summary>Sends a letter back; says whether it is gone from the dead letters.</summary>
-    private async Task<bool> SendBackAsync(string topic, LetterPlace place, CancellationToken cancellationToken)
+    private async Task<DeadLetter> ReadAsync(string topic, LetterPlace place, CancellationToken cancellationToken)
     {
         FetchAnswer answer = await gateway.Client.FetchAsync(
             topic,
@@ -113,16 +119,10 @@ internal sealed class DeadLettersEndpoint(GatewayContext gateway)
             partition: place.Partition,
             consistency: ReadConsistency.Leader,
             cancellationToken: cancellationToken);
-        return answer.Messages is [var message] && message.Offset == place.Offset && DeadLetter.Find(message) is { } letter
-            ? (await gateway.Client.SendBackAsync(letter, cancellationToken)).IsRemoved
-            : throw new WiberApiException(WiberErrorCodes.UnknownMessage, null, "the dead letter no longer exists; "
-                + "refresh the list");
-    }
-
-    private async Task<bool> RemoveAsync(string topic, LetterPlace place, CancellationToken cancellationToken)
-    {
-        await gateway.Client.DeleteMessageAsync(topic, place.Partition, place.Offset, cancellationToken);
-        return true;
+        bool isSameTopic = place.TopicNumber is null || place.TopicNumber == answer.GetPosition().TopicNumber;
+        return isSameTopic && answer.Messages is [var message] && message.Offset == place.Offset && DeadLetter.Find(message) is { } letter
+            ? letter
+            : throw new WiberApiException(WiberErrorCodes.UnknownMessage, null, "the dead letter no longer exists; refresh the list");
     }
 
     private static string TopicOf(HttpContext context) => (string)context.Request.RouteValues["topic"]!;

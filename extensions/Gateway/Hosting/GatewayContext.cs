@@ -42,17 +42,23 @@ internal sealed class GatewayContext : IAsyncDisposable
     }
 
     /// <summary>Creates the context of a limited login, which shares the gateway's connections and ends with either of them.</summary>
-    public GatewayContext(GatewayContext gateway, string tokenName, string token, CancellationToken loginEnded)
+    public GatewayContext(GatewayContext gateway, TokenDescription login, string token, CancellationToken loginEnded)
     {
         _ending = CancellationTokenSource.CreateLinkedTokenSource(gateway.Ending, loginEnded);
         Ending = _ending.Token;
-        (Security, Cluster, RequestBytes, LimitedToken) = (gateway.Security, gateway.Cluster, gateway.RequestBytes, tokenName);
+        (Security, Cluster, RequestBytes, LimitedToken) = (gateway.Security, gateway.Cluster, gateway.RequestBytes, login.Name);
+        Rights = login.Rules is { } rules
+            ? new TokenRights(rules.Select(AccessRule.Parse))
+            : TokenRights.Of(Enum.Parse<ApiRole>(login.Role, ignoreCase: true));
         (_pollOptions, _loginToken) = (gateway._pollOptions, token);
         (Client, Poller, Follower) = (gateway.Client.WithToken(token), gateway.Poller.WithToken(token), gateway.Follower.WithToken(token));
     }
 
     /// <summary>The name of the caller's token, or null if the caller has all rights.</summary>
     public string? LimitedToken { get; }
+
+    /// <summary>What the caller's token allows. The nodes enforce it.</summary>
+    public TokenRights Rights { get; } = TokenRights.Of(ApiRole.Admin);
 
     /// <summary>Why the caller may not use the nodes' files and processes, or null.</summary>
     public string? Denial => LimitedToken is null
@@ -136,6 +142,9 @@ internal sealed class GatewayContext : IAsyncDisposable
 /// <summary>How much of everything a gateway takes.</summary>
 internal static class GatewayLimits
 {
+    /// <summary>Bytes of a request line, as on a node.</summary>
+    public const int RequestLineBytesMax = 32 * 1024;
+
     /// <summary>Bytes of a request's body, as much as a node takes.</summary>
     public const int BodyBytesMax = 8 << 20;
 

@@ -37,6 +37,8 @@ internal sealed class GatewayRoutes(WebApplication app, GatewayScope admins, ILo
         Get("/live/causes", scope => new JobsEndpoint(scope.Gateway).HandleCausesAsync);
         Get("/live/search", scope => new JobsEndpoint(scope.Gateway).HandleSearchAsync);
         Get("/live/duration", _ => DurationEndpoint.HandleAsync);
+        Post("/live/rights", scope => new RightsEndpoint(scope.Gateway).HandleAsync);
+        Get("/live/topics/{topic}", scope => new TopicEndpoint(scope.Gateway).HandleAsync);
         Get("/live/schedules", scope => scope.Schedules.HandleAsync);
         Get("/live/groups/{group}", scope => scope.Hub.Groups.HandleGroupAsync);
         Get("/live/groups/{group}/jobs", scope => new JobsEndpoint(scope.Gateway).HandleListAsync);

@@ -45,6 +45,7 @@ internal static class GatewayWebServer
         {
             server.AddServerHeader = false;
             server.Limits.MaxRequestBodySize = GatewayLimits.BodyBytesReadMax;
+            server.Limits.MaxRequestLineSize = GatewayLimits.RequestLineBytesMax;
             server.Limits.MaxConcurrentConnections = GatewayLimits.ConnectionsMax;
             server.Limits.MaxConcurrentUpgradedConnections = GatewayLimits.SocketsMax;
             server.Limits.RequestHeadersTimeout = HeadersTimeout;

@@ -15,6 +15,9 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
     private const int CausesMax = 20;
     private const int SearchRequestsMax = 4;
     private const int JobBytesMax = 16 * 1024;
+    private const string Unfinished = "unfinished";
+
+    private static readonly string[] UnfinishedStates = ["cancelling", "postponed", "retrying", "running", "waiting"];
 
     public static JobFilter ReadFilter(IQueryCollection query) => new()
     {
@@ -67,7 +70,7 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
         await JsonAnswer.WriteAsync(context, new JobViewPage(jobs, page.Next), GatewayJsonContext.Default.JobViewPage);
     }
 
-    /// <summary><c>GET /live/jobs</c>: the jobs of a run, by state and error.</summary>
+    /// <summary><c>GET /live/jobs</c>: the jobs of a run, by error and state, which can be <c>unfinished</c>.</summary>
     public async Task HandleRunAsync(HttpContext context)
     {
         IQueryCollection query = context.Request.Query;
@@ -75,9 +78,9 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
             ? await RunLookup.ResolveAsync(gateway.Client, given, context.RequestAborted)
             : throw new ProblemException(GatewayProblem.Invalid("specify run"));
         var filter = new JobFilter { Run = run, State = query["state"], Error = query["error"] };
-        JobPage page = filter.Error is null
+        JobPage page = filter is { Error: null, State: not Unfinished }
             ? await gateway.Client.GetRunAsync(run, filter.State, query["after"], PageSize, context.RequestAborted)
-            : await ListFailedAsync(filter, query["after"], context.RequestAborted);
+            : await ListInPartsAsync(filter, query["after"], context.RequestAborted);
         JobView[] jobs = JobView.Of(page.Jobs);
         await JsonAnswer.WriteAsync(context, new JobViewPage(jobs, page.Next, page.Run), GatewayJsonContext.Default.JobViewPage);
     }
@@ -104,22 +107,31 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
         : Instant.TryParse(text, out DateTimeOffset time) ? time
         : throw new ProblemException(GatewayProblem.Invalid($"{name} must be a timestamp such as 2026-01-31T12:00:00Z"));
 
-    /// <summary>Only the routes of the queues select by error, so the cursor of a run's page is <c>CURSOR/QUEUE</c>.</summary>
-    private async Task<JobPage> ListFailedAsync(JobFilter filter, string? after, CancellationToken cancellationToken)
+    /// <summary>
+    /// Only the routes of the queues select by error, and a run's route takes one state. The parts of such a list are therefore
+    /// queues or states, and its cursor is <c>CURSOR|PART</c>.
+    /// </summary>
+    private async Task<JobPage> ListInPartsAsync(JobFilter filter, string? after, CancellationToken cancellationToken)
     {
         RunSummary? run = (await gateway.Client.GetRunAsync(filter.Run!, null, null, limit: 1, cancellationToken)).Run;
-        JobCauseList counted = await gateway.Client.GetJobCausesAsync(null, filter, cancellationToken);
-        (string cursor, string first) = after?.Split('/', 2) is [var position, var name] ? (position, name) : ("", "");
+        JobCauseList? counted = filter.Error is null ? null : await gateway.Client.GetJobCausesAsync(
+            null, filter.State == Unfinished ? filter with { State = "retrying" } : filter, cancellationToken);
+        Task<JobPage> ReadAsync(string part, string? cursor, int limit) => counted is null
+            ? gateway.Client.GetRunAsync(filter.Run!, part, cursor, limit, cancellationToken)
+            : gateway.Client.PollJobsAsync(part, counted.Filter, cursor, limit, cancellationToken);
+
+        IEnumerable<string> parts = counted?.Causes.Select(cause => cause.Queue).Distinct() ?? UnfinishedStates;
+        (string cursor, string first) = after?.Split('|', 2) is [var position, var name] ? (position, name) : ("", "");
         var jobs = new List<QueueJob>();
-        foreach (string queue in counted.Causes.Select(cause => cause.Queue).Distinct().Order(StringComparer.Ordinal)
-            .Where(queue => string.CompareOrdinal(queue, first) >= 0))
+        foreach (string part in parts.Order(StringComparer.Ordinal).Where(part => string.CompareOrdinal(part, first) >= 0))
         {
-            JobPage page = jobs.Count == PageSize ? new JobPage { Jobs = [], Next = "" } : await gateway.Client.PollJobsAsync(
-                queue, counted.Filter, queue == first && cursor.Length > 0 ? cursor : null, PageSize - jobs.Count, cancellationToken);
+            JobPage page = jobs.Count == PageSize
+                ? new JobPage { Jobs = [], Next = "" }
+                : await ReadAsync(part, part == first && cursor.Length > 0 ? cursor : null, PageSize - jobs.Count);
             jobs.AddRange(page.Jobs);
             if (page.Next is not null)
             {
-                return new JobPage { Jobs = jobs, Next = $"{page.Next}/{queue}", Run = run };
+                return new JobPage { Jobs = jobs, Next = $"{page.Next}|{part}", Run = run };
             }
         }
 

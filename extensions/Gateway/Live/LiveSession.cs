@@ -85,6 +85,7 @@ internal sealed class LiveSession : IAsyncDisposable
 
         Func<CancellationToken, Task>? run =
             command.Topic is { Length: > 0 } ? new TopicStream(_gateway, _outbox, id, command).RunAsync
+            : command.Job is { } job ? new JobStream(_gateway, _outbox, id, job).RunAsync
             : command.Node is { } node && _gateway.Cluster.FindNode(node) is { } found
                 ? new Streams.LogStream(new NodeLog(found, () => _gateway.Client), _outbox, id, command.Tail ?? 0).RunAsync
             : null;
@@ -92,7 +93,7 @@ internal sealed class LiveSession : IAsyncDisposable
         {
             await TellAsync(
                 id,
-                "cannot follow: the command specifies neither a topic nor a known node, "
+                "cannot follow: the command specifies no topic, job or known node, "
                 + "or this connection has reached its limit of streams",
                 cancellationToken);
         }
@@ -129,7 +130,7 @@ internal sealed class LiveHub
         [
             new StateFeed(gateway, topics), Topics, Groups, Problems, new TimeFeed(gateway),
             new OrderingFeed(gateway), new DeliveriesFeed(gateway, topics, owners), new PeerMessagesFeed(gateway),
-            new ClientsFeed(gateway),
+            new ClientsFeed(gateway), new RaftEventsFeed(gateway),
         ];
         _feeds = feeds.ToDictionary(feed => feed.Name, feed => new FeedLoop(feed, logger, gateway.Ending));
     }

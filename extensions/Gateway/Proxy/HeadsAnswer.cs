@@ -32,13 +32,15 @@ internal static class HeadsAnswer
         (ReadOnlyMemory<byte> json, IReadOnlyDictionary<int, PayloadBeginning> beginnings) = LongPayloads.TakeOut(
             await JsonAnswer.ReadAllAsync(context, body, answer.Content.Headers.ContentLength, GatewayLimits.AnswerBytesMax), charsMax);
         ReadAnswer<Message> read = JsonSerializer.Deserialize(json.Span, ReadJsonContext.Default.ReadAnswerMessage)!;
+        int? topicNumber = TopicPosition.Parse(read.Cursor ?? "").TopicNumber;
         var heads = new ReadAnswer<MessageHead>
         {
             Messages = [.. read.Messages.Select((message, i) =>
-                MessageHead.Of(message, charsMax, beginnings.GetValueOrDefault(i)))],
+                MessageHead.Of(message, charsMax, beginnings.GetValueOrDefault(i)) with { TopicNumber = topicNumber })],
             NextOffset = read.NextOffset,
             EndOffset = read.EndOffset,
             Cursor = read.Cursor,
+            History = read.History,
             Complete = read.Complete,
             Before = read.Before,
         };
@@ -56,6 +58,8 @@ internal sealed record ReadAnswer<T>
     public long? EndOffset { get; init; }
 
     public string? Cursor { get; init; }
+
+    public string? History { get; init; }
 
     public bool? Complete { get; init; }
 

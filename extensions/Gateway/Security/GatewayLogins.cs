@@ -165,7 +165,7 @@ internal sealed class GatewayLogin(TokenDescription token, string secret)
         lock (_sync)
         {
             _ended.Token.ThrowIfCancellationRequested();
-            return _scope ??= new GatewayScope(new GatewayContext(gateway, Token.Name, secret, _ended.Token), loggers);
+            return _scope ??= new GatewayScope(new GatewayContext(gateway, Token, secret, _ended.Token), loggers);
         }
     }
 

@@ -14,6 +14,9 @@ import { bindTheme } from './core/theme.js';
 import { zoneName } from './core/format.js';
 import { followSpan } from './core/timeaxis.js';
 import { followMessage } from './messages/opened.js';
+import { followJob } from './queues/opened.js';
+import { outageBar } from './core/outage.js';
+import { forgetRights } from './core/rights.js';
 import { health } from './core/problems.js';
 import { overviewSection } from './overview/section.js';
 import { queuesSection } from './queues/section.js';
@@ -43,7 +46,7 @@ const router = new Router(document.getElementById('sections'), document.getEleme
   { id: 'overview', title: 'Overview', key: 'o', make: () => overviewSection(app) },
   { id: 'queues', title: 'Queues', key: 'q', make: () => queuesSection(app) },
   { id: 'schedules', title: 'Schedules', key: 's', make: schedulesSection },
-  { id: 'search', title: 'Search', key: 'f', make: searchSection },
+  { id: 'search', title: 'Search', key: 'f', make: () => searchSection(app) },
   { id: 'cluster', title: 'Cluster', key: '1', make: () => clusterSection(app) },
   { id: 'messages', title: 'Messages', key: '2', make: () => messagesSection(app) },
   { id: 'topics', title: 'Topics', key: '3', make: () => topicsSection(app) },
@@ -78,6 +81,8 @@ live.on('state', frame => {
   app.history.add(frame.point);
   schedule(draw);
 });
+live.on('state', outageBar(document.getElementById('outage')));
+live.on('link', forgetRights);
 live.on('problems', ({ problems }) => {
   Object.assign(health, { problems, failure: '' });
   schedule(draw);
@@ -127,8 +132,14 @@ function followAddress() {
 addEventListener('hashchange', followAddress);
 followAddress();
 router.start();
-addEventListener('hashchange', followMessage);
-followMessage();
+
+function followDialogs() {
+  followMessage();
+  followJob(live);
+}
+
+addEventListener('hashchange', followDialogs);
+followDialogs();
 
 // On a phone the sections are a line that may be longer than the screen.
 function revealSection() {

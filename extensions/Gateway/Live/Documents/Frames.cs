@@ -25,8 +25,8 @@ internal sealed record NodeClients(string Node, int Count, IReadOnlyList<Connect
 /// <summary>Who has a token.</summary>
 internal sealed record TokenHolder(string Name, string Role);
 
-/// <summary>The messages that were stored last, of all topics, the newest first.</summary>
-internal sealed record DeliveriesFrame(IReadOnlyList<MessageHead> Messages)
+/// <summary>The messages that were stored last, of all topics, the newest first; and whether the token may not read some.</summary>
+internal sealed record DeliveriesFrame(IReadOnlyList<MessageHead> Messages, bool HasForbidden)
 {
     public string Type => "deliveries";
 }
@@ -113,6 +113,12 @@ internal sealed record LagAnswer(IReadOnlyList<long[]> Points);
 internal sealed record HistoryFrame(IReadOnlyList<ClusterPoint> Points)
 {
     public string Type => "history";
+}
+
+/// <summary>The next lines of a followed job. The last frame follows its end.</summary>
+internal sealed record JobLinesFrame(string Id, IReadOnlyList<JobLine> Lines, bool IsLast)
+{
+    public string Type => "job-lines";
 }
 
 /// <summary>Lines of a log.</summary>

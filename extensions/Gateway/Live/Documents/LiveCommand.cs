@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 
 namespace Wiber.Gateway.Live.Documents;
 
@@ -6,7 +7,7 @@ namespace Wiber.Gateway.Live.Documents;
 internal sealed record LiveCommand
 {
     /// <summary>
-    /// <c>watch</c>: these <see cref="Feeds"/> and no others; <c>follow</c>: the topic or the node's log that is named, under
+    /// <c>watch</c>: these <see cref="Feeds"/> and no others; <c>follow</c>: the topic, job or node's log that is named, under
     /// <see cref="Id"/>; <c>unfollow</c>: ends that.
     /// </summary>
     public string? Type { get; init; }
@@ -21,6 +22,9 @@ internal sealed record LiveCommand
 
     /// <summary>With how many of the last lines to begin.</summary>
     public int? Tail { get; init; }
+
+    /// <summary>The job whose output to follow.</summary>
+    public QueueJob? Job { get; init; }
 
     public string? Topic { get; init; }
 

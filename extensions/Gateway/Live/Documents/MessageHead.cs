@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Gateway.Hosting;
 
 namespace Wiber.Gateway.Live.Documents;
 
@@ -15,6 +16,9 @@ internal sealed record MessageHead
     public bool IsHead => true;
 
     public required string Topic { get; init; }
+
+    /// <summary>The incarnation of the topic, without which an offset identifies no message.</summary>
+    public int? TopicNumber { get; init; }
 
     public required int Partition { get; init; }
 
@@ -46,6 +50,10 @@ internal sealed record MessageHead
     /// <summary><c>base64</c> if the payload is bytes.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Encoding { get; init; }
+
+    /// <summary>Whether the API embeds the payload as a JSON value.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsJson => Encoding is null && PayloadForm.IsJson(ContentType);
 
     public DateTimeOffset? Timestamp { get; init; }
 
@@ -87,6 +95,10 @@ internal sealed record MessageHead
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool AreFieldsCut { get; init; }
 
+    /// <summary>Returns the head of a message that a response contains.</summary>
+    public static MessageHead Of(Message message, FetchAnswer response) =>
+        Of(message, GatewayLimits.HeadCharsMax) with { TopicNumber = response.GetPosition().TopicNumber };
+
     /// <param name="message">The message.</param>
     /// <param name="charsMax">How much to keep of the payload, of the key, and of all headers together.</param>
     /// <param name="taken">The payload, if it was taken out of the message.</param>
@@ -100,6 +112,7 @@ internal sealed record MessageHead
         return new MessageHead
         {
             Topic = message.Topic,
+            TopicNumber = (message.Origin as TopicPosition)?.TopicNumber,
             Partition = message.Partition,
             Offset = message.Offset,
             Id = message.Id,

@@ -18,9 +18,9 @@ internal sealed class DeliveriesFeed(GatewayContext gateway, TopicWatch watch, O
     /// <summary>Topics of which the newest message is looked for when nobody has watched them before.</summary>
     private const int FirstTopicsMax = 200;
 
-    private const long Unseen = -1;
+    private static readonly (long, long, long) Unseen = (-1, 0, 0);
 
-    private readonly Dictionary<string, long> _seen = [];
+    private readonly Dictionary<string, (long, long, long)> _seen = [];
     private readonly ConcurrentDictionary<string, bool> _forbidden = new();
     private IReadOnlyList<MessageHead> _messages = [];
 
@@ -33,7 +33,7 @@ internal sealed class DeliveriesFeed(GatewayContext gateway, TopicWatch watch, O
         TopicLook look = await watch.LookAsync(cancellationToken);
         OwnTopics own = await owners.GetAsync(look.Topics.Count, cancellationToken);
         WatchedTopic[] topics = [.. look.Topics.Where(each => !_forbidden.ContainsKey(each.Topic.Topic) && own.FindQueue(each.Topic.Topic) is null)];
-        WatchedTopic[] changed = [.. topics.Where(topic => topic.EndOffset != _seen.GetValueOrDefault(topic.Topic.Topic))];
+        WatchedTopic[] changed = [.. topics.Where(topic => ContentOf(topic) != _seen.GetValueOrDefault(topic.Topic.Topic))];
         (IReadOnlyList<MessageHead> newest, _) = _seen.Count == 0 && changed.Length > TopicsMax
             ? await ReadAllAsync(changed.Take(FirstTopicsMax), 1, cancellationToken)
             : ([], []);
@@ -52,11 +52,11 @@ internal sealed class DeliveriesFeed(GatewayContext gateway, TopicWatch watch, O
         foreach (WatchedTopic topic in topics)
         {
             // What the node did not have yet that was asked is looked for again.
-            _seen[topic.Topic.Topic] = behind.Contains(topic.Topic.Topic) ? Unseen : topic.EndOffset;
+            _seen[topic.Topic.Topic] = behind.Contains(topic.Topic.Topic) ? Unseen : ContentOf(topic);
         }
 
         return JsonSerializer.SerializeToUtf8Bytes(
-            new DeliveriesFrame(_messages), GatewayJsonContext.Default.DeliveriesFrame);
+            new DeliveriesFrame(_messages, HasForbidden: !_forbidden.IsEmpty), GatewayJsonContext.Default.DeliveriesFrame);
     }
 
     /// <summary>Whether a node that answered has all that another one said there is.</summary>
@@ -65,6 +65,10 @@ internal sealed class DeliveriesFeed(GatewayContext gateway, TopicWatch watch, O
         TopicPosition end = answer.GetPosition();
         return topic.Partitions.All(partition => end[partition.Partition] >= partition.EndOffset);
     }
+
+    /// <summary>Changes if a message is stored or deleted, or if the topic is recreated with other messages.</summary>
+    private static (long EndOffset, long Count, long Bytes) ContentOf(WatchedTopic watched) =>
+        (watched.EndOffset, watched.Topic.MessageCount, watched.Topic.Bytes ?? 0);
 
     /// <summary>
     /// The last messages of several topics, and which of these the nodes that answered did not have whole. A few are asked for at a
@@ -80,7 +84,7 @@ internal sealed class DeliveriesFeed(GatewayContext gateway, TopicWatch watch, O
             FetchAnswer?[] answers = await Task.WhenAll(some.Select(topic => FindAsync(topic.Topic.Topic, messagesMax, cancellationToken)));
             foreach ((WatchedTopic topic, FetchAnswer? answer) in some.Zip(answers))
             {
-                found.AddRange(answer?.Messages.Select(message => MessageHead.Of(message, GatewayLimits.HeadCharsMax)) ?? []);
+                found.AddRange(answer?.Messages.Select(message => MessageHead.Of(message, answer)) ?? []);
                 if (answer is null || !HasAll(answer, topic.Topic))
                 {
                     behind.Add(topic.Topic.Topic);

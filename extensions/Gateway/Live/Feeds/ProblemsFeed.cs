@@ -24,7 +24,10 @@ internal sealed class ProblemsFeed(GatewayContext gateway) : ILiveFeed
     private async Task<ProblemsFrame> FindAsync(CancellationToken cancellationToken)
     {
         ClusterCheck check = await gateway.CheckClusterAsync(cancellationToken);
-        return new ProblemsFrame([.. check.FindProblems().Select(problem => new ProblemView(
+        ClusterProblem[] problems = [.. check.FindProblems()];
+        IReadOnlyList<Schedule> schedules =
+            problems.Any(problem => problem.Subject == ProblemSubject.Schedule) ? await ReadSchedulesAsync(cancellationToken) : [];
+        return new ProblemsFrame([.. problems.Select(problem => new ProblemView(
             problem.Finding.Severity == FindingSeverity.Error ? "fail" : "warn",
             problem.Finding.Check,
             problem.Finding.Target,
@@ -32,7 +35,20 @@ internal sealed class ProblemsFeed(GatewayContext gateway) : ILiveFeed
             problem.Finding.Action,
             problem.Subject.ToString().ToLowerInvariant(),
             problem.Finding.Key,
-            ProblemRemedy.List(problem, new ConsoleAdvice(), check.Status.Nodes.Select(node => node.Id).OfType<string>())))]);
+            ProblemRemedy.List(problem, new ConsoleAdvice(), check.Status.Nodes.Select(node => node.Id).OfType<string>(), schedules)))]);
+    }
+
+    private async Task<IReadOnlyList<Schedule>> ReadSchedulesAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await gateway.Poller.GetSchedulesAsync(cancellationToken);
+        }
+        catch (WiberApiException)
+        {
+            // Without a majority, no schedule can be resumed, and the problems matter most.
+            return [];
+        }
     }
 
     /// <summary>The viewer may be remote, and must not see the folder of another cluster.</summary>

@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Logs;
 using Wiber.Client.Reading;
 using Wiber.Gateway.Hosting;
@@ -160,6 +162,27 @@ internal sealed class ReadableView(TimeProvider? clock = null)
         int shown = Math.Min(count, Math.Max(1, (int)_free));
         _free = Math.Max(0, _free - shown);
         return count - shown;
+    }
+}
+
+/// <summary>Follows the output of a job. A long poll would hold one of the six connections that a browser opens to a host.</summary>
+internal sealed class JobStream(GatewayContext gateway, Outbox page, string id, QueueJob job)
+{
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await foreach (JobLinePage next in gateway.Client.FollowPagesAsync(job.Queue, job.ToRange(), cancellationToken))
+            {
+                var frame = new JobLinesFrame(id, next.Lines, IsLast: next is { Next: null, Job.HasEnded: true });
+                await page.AddAsync(JsonSerializer.SerializeToUtf8Bytes(frame, GatewayJsonContext.Default.JobLinesFrame), cancellationToken);
+            }
+        }
+        catch (Exception error) when (error is WiberApiException or ArgumentException)
+        {
+            string detail = (error as WiberApiException)?.Detail ?? error.Message;
+            await page.AddAsync(new NoticeFrame(id, detail) { HasEnded = true }.ToJson(), cancellationToken);
+        }
     }
 }
 

@@ -1,20 +1,21 @@
 // Direct messages of a conversation: what was said last, and what is said now.
 
 import { addressOf, replaceAddress, visit } from '../core/address.js';
-import { get, localRead, path, post } from '../core/api.js';
+import { get, localRead, outage, path } from '../core/api.js';
 import { h, setText } from '../core/dom.js';
-import { toast } from '../core/dialog.js';
 import { schedule } from '../core/frame.js';
 import { beginning, moment } from '../core/format.js';
 import { field, panel } from '../core/panel.js';
+import { permit } from '../core/rights.js';
 import { fieldLine } from '../messages/fields.js';
+import { topicWatch } from '../messages/identity.js';
 import { showMessage } from '../messages/opened.js';
 import { cursorBehind, placeParameters } from '../messages/query.js';
-import { parseMessages } from '../messages/written.js';
+import { headsOf } from '../messages/search.js';
+import { chatOutbox } from './outbox.js';
 
 const historyCount = 50;
 const shownMax = 300;
-const seenMax = 1_000;
 
 /** More than people write; the rest of what a program wrote is shown when somebody asks for it. */
 const payloadCharsMax = 10_000;
@@ -34,88 +35,79 @@ export function chatSection(app) {
   const who = h('form', { class: 'filter', 'aria-label': 'Conversation and name' },
     field('Conversation', convo, 'grow'), field('Your name', name, 'grow'), h('div', { class: 'filter-buttons' }, join));
   const say = h('form', { class: 'chat-say', 'aria-label': 'Send a chat entry' }, text, send);
-  const frame = panel({ title: 'Chat', hint: 'Each conversation is stored in the topic with the same name', className: 'chat' }, who, status, log, say);
-  let isShown = false;
+  const outbox = chatOutbox();
+  const watch = topicWatch(() => load(opened), error => setText(status, error));
+  const frame = panel({ title: 'Chat', hint: 'Each conversation is stored in the topic with the same name', className: 'chat' },
+    who, status, watch.element, log, outbox.element, say);
   let asking = null;
   let end = null;
 
   // The conversation that is followed, or soon will be.
   let opened = null;
-  let seen = new Set();
   let waiting = [];
 
   who.addEventListener('submit', event => {
     event.preventDefault();
     localStorage.setItem(nameKey, name.value.trim());
     if (opened === convo.value.trim()) {
-      load();
+      load(opened);
     } else {
       visit(addressOf('chat', [convo.value.trim()]));
     }
   });
-  say.addEventListener('submit', async event => {
+  say.addEventListener('submit', event => {
     event.preventDefault();
-    const topic = convo.value.trim();
-    const message = text.value;
+    const topic = convo.value.trim() || opened;
+    outbox.send(topic, { message: text.value, sender: name.value.trim() });
     text.value = '';
-    await openUnless(topic);
-    try {
-      await post(path`/dm/${topic}`, { message, sender: name.value.trim() });
-    } catch (error) {
-      text.value = message;
-      toast(error.message, 'failed');
-      return;
-    }
-
-    // Where the cluster could not be read before and can be now, what was said is to be seen.
-    await openUnless(topic);
+    replaceAddress(addressOf('chat', [topic]));
   });
 
-  async function openUnless(topic) {
-    if (isShown && opened !== topic && convo.value.trim() === topic) {
-      await load();
-      replaceAddress(addressOf('chat', [topic]));
-    }
-  }
-
-  async function load() {
+  async function load(topic) {
     close();
-    const topic = convo.value.trim();
     const ours = new AbortController();
     asking = ours;
     opened = topic;
     localStorage.setItem(convoKey, topic);
-    seen = new Set();
+    permit(say, `Write:Topic:${topic}`);
     waiting = [];
     log.replaceChildren();
     setText(status, 'Loading …');
+    watch.loading(topic);
     let place = '';
     try {
-      const answer = await get(path`/v1/topics/${topic}/messages` + `?last=${historyCount}`, ours.signal, parseMessages, localRead);
+      const answer = await get(
+        path`/v1/topics/${topic}/messages` + `?last=${historyCount}`, ours.signal, undefined, { ...localRead, ...headsOf(payloadCharsMax) });
+      ours.signal.throwIfAborted();
+      watch.loaded(answer);
       place = cursorBehind(answer.cursor ?? '', answer.messages);
       take(answer.messages);
     } catch (error) {
-      if (!ours.signal.aborted && error.code !== 'unknown_topic') {
-        setText(status, error.message);
-        opened = null;
+      if (ours.signal.aborted) {
+        return;
+      }
+
+      watch.failed(error);
+      if (error.code !== 'unknown_topic') {
+        setText(status, outage.isOn && error.isTransient ? outage.text : error.message);
         return;
       }
     }
 
-    if (ours.signal.aborted) {
-      return;
-    }
+    const command = () => {
+      setText(status, log.childElementCount + waiting.length === 0 ? 'No messages yet.' : '');
+      return { topic, payloadCharsMax, ...placeParameters(place) };
+    };
 
-    setText(status, log.childElementCount + waiting.length === 0 ? 'No messages yet.' : '');
-    end = app.live.follow('chat', () => ({ topic, payloadCharsMax, ...placeParameters(place) }), received => {
-      if (received.type === 'notice') {
-        setText(status, received.hasEnded ? `${received.detail}; retrying …` : received.detail);
-        return;
+    // Other notices are of an outage, which the page reports itself, and would outlast it.
+    end = app.live.follow('chat', command, received => {
+      if (received.hasEnded) {
+        setText(status, `${received.detail}; retrying …`);
+      } else if (received.type === 'messages') {
+        setText(status, '');
+        place = cursorBehind(place, received.messages);
+        take(received.messages);
       }
-
-      setText(status, '');
-      place = cursorBehind(place, received.messages);
-      take(received.messages);
     });
   }
 
@@ -128,24 +120,7 @@ export function chatSection(app) {
   }
 
   function take(messages) {
-    for (const message of messages) {
-      const key = `${message.partition}/${message.offset}`;
-      if (!seen.has(key)) {
-        seen.add(key);
-        waiting.push(message);
-      }
-    }
-
-    // Only what is near the end can come twice, and only what fits is shown.
-    for (const key of seen) {
-      if (seen.size <= seenMax) {
-        break;
-      }
-
-      seen.delete(key);
-    }
-
-    waiting = waiting.slice(-shownMax);
+    waiting = [...waiting, ...messages].slice(-shownMax);
     schedule(show);
   }
 
@@ -168,14 +143,13 @@ export function chatSection(app) {
     open({ parts: [topic] }) {
       if (topic === undefined) {
         replaceAddress(addressOf('chat', [convo.value.trim() || usualConvo]));
-      } else if (!isShown || opened !== topic) {
-        isShown = true;
+      } else if (opened !== topic) {
         convo.value = topic;
-        load();
+        load(topic);
       }
     },
     hide() {
-      isShown = false;
+      watch.stop();
       close();
     },
   };

@@ -3,6 +3,7 @@
 import { path, post } from '../core/api.js';
 import { commandButton, curl } from '../core/commands.js';
 import { confirm, perform } from '../core/dialog.js';
+import { clusterStarted, clusterStopped, nodeChanged } from '../core/results.js';
 import { powerShell, sh } from '../core/shell.js';
 
 /** What each does, its cmdlet, whether the console has a verb of its name, and what takes it back. */
@@ -98,25 +99,12 @@ export async function act(button, id, name, effect) {
     }
   }
 
-  await perform(button, () => post(path`/cluster/node/${id}/${name}`), answer => `${answer.node}: ${answer.action}`);
+  await perform(button, () => post(path`/cluster/node/${id}/${name}`), nodeChanged);
 }
 
 /** Starts every node that does not run. */
 export function startCluster(button) {
-  return perform(button, async () => {
-    const answer = await post('/cluster/start');
-    const parts = [
-      answer.started.length > 0 && `started ${answer.started.join(', ')}`,
-      answer.already_running.length > 0 && `already running: ${answer.already_running.join(', ')}`,
-      ...answer.errors.map(each => `${each.node} did not start: ${each.error}`),
-    ];
-    const report = parts.filter(Boolean).join('; ');
-    if (answer.errors.length > 0) {
-      throw new Error(report);
-    }
-
-    return report;
-  }, report => report);
+  return perform(button, () => post('/cluster/start'), clusterStarted);
 }
 
 /** Stops all nodes, after asking. */
@@ -128,7 +116,6 @@ export async function stopCluster(button) {
     tools: [commandButton(() => ({ 'Stop the cluster': { curl: curl('POST', '/cluster/stop'), console: 'wiber down', powerShell: 'Stop-WiberCluster' } }))],
   });
   if (isSure) {
-    await perform(button, () => post('/cluster/stop'), answer =>
-      answer.stopped.length + answer.killed.length === 0 ? 'no node was running' : `stopped ${[...answer.stopped, ...answer.killed].join(', ')}`);
+    await perform(button, () => post('/cluster/stop'), clusterStopped);
   }
 }

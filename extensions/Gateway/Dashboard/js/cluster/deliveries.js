@@ -4,6 +4,7 @@ import { h } from '../core/dom.js';
 import { beginning, moment } from '../core/format.js';
 import { panel, showFeed } from '../core/panel.js';
 import { fieldLine } from '../messages/fields.js';
+import { placeOf } from '../messages/identity.js';
 import { showMessage } from '../messages/opened.js';
 
 const shownMax = 10;
@@ -13,14 +14,14 @@ export function deliveriesPanel(app) {
   const list = h('ol', { class: 'deliveries' });
   const frame = panel({ title: 'Recent messages', hint: 'The newest messages of all topics except those of queues, with corrected timestamps' }, list);
   let shown = '';
-  showFeed(app.live, 'deliveries', frame, ({ messages }) => {
+  showFeed(app.live, 'deliveries', frame, ({ messages, hasForbidden }) => {
     if (messages.length === 0) {
-      frame.say('empty', 'No messages yet. Publish one in the Messages section.');
+      frame.say('empty', hasForbidden ? 'This token may not read the messages.' : 'No messages yet. Publish one in the Messages section.');
       return;
     }
 
     frame.ready();
-    const key = messages.map(each => `${each.topic}/${each.partition}/${each.offset}`).join();
+    const key = messages.map(each => `${each.topic}/${placeOf(each)}`).join();
 
     // Rows must not run away from who points at one, or has gone to it with keys.
     if (key !== shown && !(shown !== '' && list.matches(':hover, :focus-within'))) {

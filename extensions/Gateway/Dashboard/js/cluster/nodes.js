@@ -1,6 +1,6 @@
 // The nodes: role, term, how far each is, and everything that can be done to it.
 
-import { h, isAvailable, keyed, setAvailable, setClass, setHidden, setText } from '../core/dom.js';
+import { h, keyed, setAvailable, setClass, setHidden, setText } from '../core/dom.js';
 import { bytes, count, duration, ms, plural, signedUs, us } from '../core/format.js';
 import { panel } from '../core/panel.js';
 import { roleOf, roleText } from '../core/palette.js';
@@ -10,8 +10,8 @@ import { nodeButtons } from './buttons.js';
 
 /** The cards of all nodes, and what their roles mean together. */
 export function nodesPanel(app) {
-  const start = h('button', { type: 'button', class: 'primary admin', text: 'Start the cluster', on: { click: () => isAvailable(start) && startCluster(start) } });
-  const stop = h('button', { type: 'button', class: 'plain admin', text: 'Stop the cluster', on: { click: () => isAvailable(stop) && stopCluster(stop) } });
+  const start = h('button', { type: 'button', class: 'primary admin', text: 'Start the cluster', on: { click: () => startCluster(start) } });
+  const stop = h('button', { type: 'button', class: 'plain admin', text: 'Stop the cluster', on: { click: () => stopCluster(stop) } });
   const summary = h('p', { class: 'summary', role: 'status' });
   const kafka = h('p', { class: 'node-kafka' });
   const list = h('ul', { class: 'nodes' });

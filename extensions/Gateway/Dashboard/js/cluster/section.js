@@ -13,7 +13,7 @@ export function clusterSection(app) {
   let linked;
   return {
     elements: [nodes.element, charts.element, h('div', { class: 'pair' }, timeline.element, deliveries.element)],
-    feeds: ['deliveries'],
+    feeds: ['deliveries', 'raft-events'],
     hasList: true,
     open({ parts }) {
       [linked] = parts;

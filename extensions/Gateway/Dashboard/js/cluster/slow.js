@@ -6,6 +6,7 @@ import { openForm } from '../core/dialog.js';
 import { h } from '../core/dom.js';
 import { field } from '../core/panel.js';
 import { parseCount, parseTime, timeText } from '../core/quantity.js';
+import { nodeChanged } from '../core/results.js';
 import { powerShell, sh } from '../core/shell.js';
 
 /**
@@ -41,6 +42,6 @@ export function askSlowdown(id, effect) {
     tools: [commandButton(async () => ({ [`Slow ${id}`]: await commands() }))],
     isDanger: true,
     work: async () => post(route, await read()),
-    done: result => `${result.node}: ${result.action}`,
+    describe: nodeChanged,
   });
 }

@@ -1,43 +1,32 @@
 // Puts together what the sender and the receiver of a message recorded. Pure: records in, arrows out.
 
-/** The two ends of a message may be recorded so far apart; of messages told together, further. */
-const apartMaxMs = 1_500;
+/** The clocks of two nodes may differ by this much, so that a message seems to arrive before it was sent. */
+const skewMs = 50;
 
-/** After so long without its other end a message counts as unseen, if its receiver took nothing from its sender since. */
+/** A message is unconfirmed if its receiver has recorded nothing from its sender for this long. */
 const unseenAfterMs = 2_500;
 
 /**
- * Arrows `{ from, to, kind, term, index, entries, success, count, sentAt, receivedAt, fate, key }`; `receivedAt` or `sentAt` is null
- * where nobody recorded that end. `fate` is `lost` if the sender says so; `unseen` if nobody saw it arrive, for its receiver may
- * have died with its records; else empty.
+ * Arrows `{ from, to, kind, term, index, entries, success, count, sentAt, receivedAt, fate }`. Only its receiver's record makes a message
+ * arrive. `sentAt` is null if the sender's record cannot be identified. `fate` is `lost` if either end says so; `unseen` if nobody saw
+ * it arrive, for its receiver may have died with its records; else empty.
  */
 export function pair(recordsByNode, now) {
-  const received = new Map();
-  const lastReceived = new Map();
-  for (const [node, records] of recordsByNode) {
-    for (const record of records) {
-      if (record.to === node && record.outcome === 'received') {
-        const key = keyOf(record);
-        lastReceived.set(`${record.from},${node}`, record.at);
-        received.set(key, [...received.get(key) ?? [], { record, isTaken: false }]);
-      }
-    }
-  }
+  const endsOf = end => [...recordsByNode].flatMap(([node, records]) => records.filter(record => record[end] === node));
+  const [sent, arrived] = [endsOf('from'), endsOf('to')];
+  const candidates = Map.groupBy(sent.filter(record => record.outcome === 'sent' && !isRepeated(record)), keyOf);
+  const unpaired = new Set(sent);
+  const arrows = arrived.map(record => {
+    const start = isRepeated(record) ? undefined : candidates.get(keyOf(record))?.findLast(each => each.at <= record.at + skewMs);
+    const sentAt = unpaired.delete(start) ? start.at : null;
+    return { ...common(record), sentAt, receivedAt: record.at, fate: record.outcome === 'received' ? '' : 'lost' };
+  });
 
-  const arrows = [];
-  for (const [node, records] of recordsByNode) {
-    for (const record of records) {
-      if (record.from === node) {
-        arrows.push(arrowOf(record, takeEnd(received.get(keyOf(record)) ?? [], record), lastReceived, now));
-      }
-    }
-  }
-
-  for (const ends of received.values()) {
-    for (const { record, isTaken } of ends) {
-      if (!isTaken) {
-        arrows.push({ ...common(record), sentAt: null, receivedAt: record.at, fate: '', key: `${record.to}:${record.sequence}` });
-      }
+  const heard = Map.groupBy(arrived, linkOf);
+  for (const record of unpaired) {
+    const isHeard = heard.get(linkOf(record))?.some(({ at }) => at > record.at - skewMs && at < record.at + unseenAfterMs);
+    if (record.outcome !== 'sent' || (!isHeard && now - record.at > unseenAfterMs)) {
+      arrows.push({ ...common(record), sentAt: record.at, receivedAt: null, fate: record.outcome === 'sent' ? 'unseen' : 'lost' });
     }
   }
 
@@ -73,28 +62,13 @@ function keyOf({ from, to, kind, term, index, success }) {
   return [from, to, kind, term, index, success].join();
 }
 
-function takeEnd(ends, { at }) {
-  let best = null;
-  for (const end of ends) {
-    const distance = Math.abs(end.record.at - at);
-    if (!end.isTaken && distance < apartMaxMs && (best === null || distance < Math.abs(best.record.at - at))) {
-      best = end;
-    }
-  }
-
-  if (best !== null) {
-    best.isTaken = true;
-  }
-
-  return best?.record ?? null;
+function linkOf({ from, to }) {
+  return `${from},${to}`;
 }
 
-function arrowOf(record, end, lastReceived, now) {
-  // Messages of replication are told together where there are many, by each end in its own way: not each finds its other end.
-  const isUnseen = end === null && now - record.at > unseenAfterMs
-    && (lastReceived.get(`${record.from},${record.to}`) ?? 0) < record.at;
-  const fate = record.outcome === 'dropped' || record.outcome === 'failed' ? 'lost' : isUnseen ? 'unseen' : '';
-  return { ...common(record), sentAt: record.at, receivedAt: end?.at ?? null, fate, key: `${record.from}:${record.sequence}` };
+/** Heartbeats and their responses are all alike, and each end records another one of a run, so their times do not belong together. */
+function isRepeated({ kind, entries, index, count }) {
+  return kind.startsWith('append_entries') && entries === 0 && (index === null || count > 1);
 }
 
 function common({ from, to, kind, term, index, entries, success, count }) {

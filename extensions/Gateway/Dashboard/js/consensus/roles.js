@@ -1,4 +1,4 @@
-// Roles over time, out of the points of the history. Pure: points in, segments and changes out.
+// Roles over time, out of the points of the history. Pure: points in, segments out.
 
 import { isGap } from '../core/history.js';
 
@@ -24,41 +24,6 @@ export function segments(points, id) {
 
       found.push({ role: node.role, term: node.term, from: at, to: at });
     }
-  }
-
-  return found;
-}
-
-/** Each time that somebody else led: `[{ at, leader, term, before, withoutMs }]`. */
-export function leaderChanges(points) {
-  const found = [];
-  let leader = null;
-  let term = null;
-  let lost = null;
-  let isFirst = true;
-  for (const { at, point } of points) {
-    if (point.nodes.some(node => node.role === 'unknown')) {
-      continue;
-    }
-
-    const now = point.nodes.filter(node => node.role === 'leader').sort((a, b) => b.term - a.term)[0] ?? null;
-    if (now === null) {
-      if (leader !== null) {
-        found.push({ at, leader: null, term, before: leader, withoutMs: 0 });
-        lost = at;
-        leader = null;
-      }
-    } else if (now.id !== leader || now.term !== term) {
-      if (!isFirst || lost !== null) {
-        found.push({ at, leader: now.id, term: now.term, before: leader, withoutMs: lost === null ? 0 : at - lost });
-      }
-
-      leader = now.id;
-      term = now.term;
-      lost = null;
-    }
-
-    isFirst = false;
   }
 
   return found;

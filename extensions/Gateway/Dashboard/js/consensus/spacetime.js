@@ -15,7 +15,6 @@ const left = 40;
 const top = 18;
 const bottom = 22;
 const arrowsMax = 900;
-const listedMax = 14;
 
 const usualSpan = '15000';
 
@@ -40,12 +39,11 @@ export function spaceTimePanel(app) {
   }));
   const plot = s('svg', { class: 'spacetime', role: 'img', 'aria-label': 'Messages between the nodes over time' });
   const box = h('div', { class: 'plot-box' }, plot);
-  const list = h('ol', { class: 'changes spoken', 'aria-label': 'Votes and lost messages, newest first' });
   const frame = panel({
     title: 'Raft messages',
-    hint: 'Each line is a message between two nodes, from send to arrival. A lost message ends halfway. The nodes record messages only while this section is open.',
+    hint: 'Recorded while this page is open. A lost message ends halfway, and a heartbeat is drawn at its arrival.',
     tools: [span, hold],
-  }, legend, box, h('h3', { text: 'Votes and lost messages' }), list);
+  }, legend, box);
   const records = new Map();
   let newest = 0;
   let newestSeen = 0;
@@ -112,10 +110,10 @@ export function spaceTimePanel(app) {
     const height = top + (nodes.length - 1) * laneHeight + bottom + 12;
     const x = at => left + (width - left - 6) * (1 - (until - at) / spanMs);
     const y = id => top + nodes.indexOf(id) * laneHeight;
-    const all = pair(records, until);
-    const arrows = all
+    const arrows = pair(records, until)
       .filter(arrow => (arrow.receivedAt ?? arrow.sentAt) > until - spanMs && (arrow.sentAt ?? arrow.receivedAt) <= until
         && shownKinds.has(classOf(arrow)) && nodes.includes(arrow.from) && nodes.includes(arrow.to))
+      .sort((a, b) => (a.receivedAt ?? a.sentAt) - (b.receivedAt ?? b.sentAt))
       .slice(-arrowsMax);
     plot.setAttribute('width', width);
     plot.setAttribute('height', height);
@@ -126,7 +124,6 @@ export function spaceTimePanel(app) {
       ...[0, 0.25, 0.5, 0.75].map(part => s('text', {
         class: 'tick', x: x(until - part * spanMs), y: height - 4, 'text-anchor': part === 0 ? 'end' : 'middle', text: clock(until - part * spanMs),
       })));
-    showList(all);
   }
 
   function lane(id, y, x, until, spanMs) {
@@ -139,27 +136,6 @@ export function spaceTimePanel(app) {
         .filter(each => each.to > each.from && each.role !== 'follower')
         .map(each => s('rect', { class: `seg seg-${each.role}`, x: x(each.from), width: Math.max(x(each.to) - x(each.from), 1), y: y - 3, height: 6, rx: 3 })),
     ];
-  }
-
-  let listed = '';
-  function showList(arrows) {
-    const found = arrows
-      .filter(arrow => ['vote', 'lost'].includes(classOf(arrow)))
-      .sort((a, b) => (b.sentAt ?? b.receivedAt) - (a.sentAt ?? a.receivedAt))
-      .slice(0, listedMax);
-    const key = found.map(arrow => arrow.key + arrow.fate).join();
-    if (key === listed && list.childElementCount > 0) {
-      return;
-    }
-
-    listed = key;
-    list.replaceChildren(...(found.length === 0
-      ? [h('li', { class: 'muted', text: 'None recorded yet. Kill or isolate the leader to see an election.' })]
-      : found.map(arrow => h('li', {},
-        h('span', { class: 'change-time', text: clockMs(arrow.sentAt ?? arrow.receivedAt) }),
-        h('strong', { text: `${arrow.from} → ${arrow.to}` }),
-        h('span', { text: `${describe(arrow)}${arrow.count > 1 ? `, ${arrow.count} times` : ''}` }),
-        arrow.fate !== '' ? h('span', { class: 'tag tag-lost', text: fateText(arrow.fate) }) : null))));
   }
 
   frame.say('loading', 'Waiting for data from the nodes …');

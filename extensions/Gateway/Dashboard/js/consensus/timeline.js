@@ -1,11 +1,12 @@
 // Who was what over time: a lane for each node, and every change of leadership in words.
 
 import { h, s } from '../core/dom.js';
-import { clockMs, ms } from '../core/format.js';
+import { clockMs } from '../core/format.js';
 import { nodeClass, roleText } from '../core/palette.js';
 import { panel } from '../core/panel.js';
 import { spanChoice, timeMarks } from '../core/timeaxis.js';
-import { leaderChanges, segments } from './roles.js';
+import { eventList } from './events.js';
+import { segments } from './roles.js';
 
 const laneHeight = 26;
 const left = 40;
@@ -15,7 +16,7 @@ const changesMax = 8;
 export function timelinePanel(app) {
   const plot = s('svg', { class: 'timeline', role: 'img', 'aria-label': 'Roles of the nodes over time' });
   const box = h('div', { class: 'plot-box' }, plot);
-  const changes = h('ol', { class: 'changes', 'aria-label': 'Leader changes, newest first' });
+  const changes = eventList(app, 'Elections', events => events.filter(each => each.kind === 'leader').slice(0, changesMax));
   const legend = h('ul', { class: 'legend' }, ...['leader', 'candidate', 'follower', 'suspended', 'silent', 'down'].map(role =>
     h('li', {}, h('i', { class: `swatch block seg-${role}`, 'aria-hidden': 'true' }), h('span', { text: roleText(role) }))));
   const span = spanChoice(app);
@@ -42,23 +43,6 @@ export function timelinePanel(app) {
     plot.replaceChildren(
       ...nodes.flatMap((node, index) => lane(node, index, points, x, now)),
       ...timeMarks({ x, y: height - 4, now, spanMs, width: width - left }));
-    showChanges(points);
-  }
-
-  let shown = '';
-  function showChanges(points) {
-    const found = leaderChanges(points).toReversed().slice(0, changesMax);
-    const key = found.map(each => `${each.at} ${each.leader}`).join();
-    if (key === shown && changes.childElementCount > 0) {
-      return;
-    }
-
-    shown = key;
-    changes.replaceChildren(...(found.length === 0
-      ? [h('li', { class: 'muted', text: 'No leader change in this time range.' })]
-      : found.map(each => h('li', {},
-        h('span', { class: 'change-time', text: clockMs(each.at) }),
-        h('span', { text: changeText(each) })))));
   }
 
   return {
@@ -69,11 +53,6 @@ export function timelinePanel(app) {
       draw();
     },
   };
-}
-
-function changeText({ leader, term, before, withoutMs }) {
-  return leader === null ? `${before} no longer leads`
-    : `${leader} leads term ${term}${withoutMs > 0 ? `, after ${ms(withoutMs)} without a known leader` : ''}`;
 }
 
 function lane(node, index, points, x, now) {

@@ -50,8 +50,16 @@ export function replaceAddress(address) {
  * @param {Record<string, any>} parameters
  */
 export function note(parameters) {
+  replaceAddress(addressWith(parameters));
+}
+
+/**
+ * The current address with these parameters changed.
+ * @param {Record<string, any>} parameters
+ */
+export function addressWith(parameters) {
   const { section, parts, query: known } = parseAddress(location.hash);
-  replaceAddress(addressOf(section, parts, { ...Object.fromEntries(known), ...parameters }));
+  return addressOf(section, parts, { ...Object.fromEntries(known), ...parameters });
 }
 
 /** Browsers tell of the changes that they make themselves only. */

@@ -3,11 +3,15 @@
 /** The headers of a read that may be stale, and works without a majority: every node has applied index 0. */
 export const localRead = { 'Wiber-Read-Index': '0' };
 
+/** Whether the cluster has no majority. The page says so once, and views that cannot be read show only this text. */
+export const outage = { isOn: false, text: 'Waiting for the cluster to have a majority again …' };
+
 export class ApiError extends Error {
   constructor(detail, code, status) {
     super(detail);
     this.code = code;
     this.status = status;
+    this.isTransient = [0, 503, 504].includes(status);
   }
 }
 
@@ -86,6 +90,11 @@ export function urlOf(pathAndQuery) {
   return location.origin + location.pathname.replace(/\/[^/]*$/, '') + pathAndQuery;
 }
 
+/** A random id, with which a request can be repeated without a duplicate. */
+export function newId() {
+  return Array.from(crypto.getRandomValues(new Uint8Array(6)), byte => byte.toString(16).padStart(2, '0')).join('');
+}
+
 /** A path of parts that may hold anything. */
 export function path(strings, ...parts) {
   return strings.reduce(
@@ -129,11 +138,15 @@ async function send(method, url, body, signal, headers = {}) {
       throw error;
     }
 
-    throw new ApiError('the gateway is not responding; check that it is running', 'unreachable', 0);
+    const outcome = method === 'GET' ? '' : ', so the outcome is unknown';
+    throw new ApiError(`the gateway is not responding${outcome}; check that it is running`, 'unreachable', 0);
   }
 }
 
-const errorOf = (response, problem) => new ApiError(problem?.detail ?? `status ${response.status}`, problem?.code, response.status);
+function errorOf({ status }, problem) {
+  const fallback = status === 414 ? 'the request is too long; shorten the text' : `status ${status}`;
+  return new ApiError(problem?.detail ?? fallback, problem?.code, status);
+}
 
 async function ask(method, url, body, signal, read = JSON.parse, headers = {}) {
   const response = await send(method, url, body, signal, headers);

@@ -1,9 +1,8 @@
 // Buttons and menus.
 
-import { h, isAvailable } from './dom.js';
+import { h } from './dom.js';
 
 /**
- * A button that ignores clicks while it is marked as unavailable.
  * @param {string} text
  * @param {string} className
  * @param {(pressed: HTMLElement) => unknown} click
@@ -12,7 +11,7 @@ import { h, isAvailable } from './dom.js';
  */
 export function button(text, className, click, subject) {
   const element = h('button', {
-    type: 'button', class: className, text, 'aria-label': subject && `${text} ${subject}`, on: { click: () => isAvailable(element) && click(element) },
+    type: 'button', class: className, text, 'aria-label': subject && `${text} ${subject}`, on: { click: () => click(element) },
   });
   return element;
 }

@@ -27,16 +27,14 @@ export function confirm({ title, text, action, dismiss = 'Cancel', isDanger = tr
 /** Opens a dialog over the page; it goes when it is closed. */
 export function openDialog(title, content, buttons) {
   const heading = h('h2', { text: title, id: `dialog-${Date.now()}` });
-  const dialog = h('dialog', { 'aria-labelledby': heading.id },
+
+  // A click beside a form must not discard what was typed.
+  const closedby = content.some(each => each instanceof HTMLFormElement) ? 'closerequest' : 'any';
+  const dialog = h('dialog', { 'aria-labelledby': heading.id, closedby },
     h('div', { class: 'dialog-body' }, heading, ...content),
     h('div', { class: 'dialog-buttons' }, ...buttons));
   document.body.append(dialog);
   dialog.addEventListener('close', () => dialog.remove());
-  dialog.addEventListener('click', event => {
-    if (event.target === dialog) {
-      dialog.close();
-    }
-  });
 
   // The second click of a double click must not press a destructive button that has just appeared under the pointer.
   dialog.addEventListener('click', event => {
@@ -58,9 +56,10 @@ export function openDialog(title, content, buttons) {
  * @param {Element[]} [options.tools] further buttons
  * @param {boolean} [options.isDanger]
  * @param {() => Promise<any>} options.work done when the form is sent; the dialog stays open if it fails
- * @param {(result: any) => string} options.done called when it worked; says what came of it
+ * @param {(result: any) => string} options.describe a function of results.js
+ * @param {(result: any) => void} [options.done] called after it worked
  */
-export function openForm({ title, content, action, tools = [], isDanger = false, work, done }) {
+export function openForm({ title, content, action, tools = [], isDanger = false, work, describe, done }) {
   const id = `form-${Date.now()}`;
   const problem = h('p', { class: 'bad', role: 'alert' });
   const submit = h('button', { type: 'submit', form: id, class: isDanger ? 'danger solid' : 'primary', text: action });
@@ -70,8 +69,10 @@ export function openForm({ title, content, action, tools = [], isDanger = false,
     problem.textContent = '';
     submit.disabled = true;
     try {
-      toast(done(await work()));
+      const result = await work();
+      toast(describe(result));
       dialog.close();
+      done?.(result);
     } catch (error) {
       problem.textContent = error.message;
     } finally {
@@ -102,14 +103,20 @@ export function toast(text, kind = 'done') {
   }
 }
 
-/** Runs something that a button began: the button waits, and what came of it is said. */
+/**
+ * Runs a button's request, and reports the server's result. Returns that result, true if it is empty, or null after a failure.
+ * @param {any} button
+ * @param {() => Promise<any>} work
+ * @param {(result: any) => string} describe a function of results.js
+ */
 export async function perform(button, work, describe) {
   button.disabled = true;
   button.setAttribute('aria-busy', 'true');
   try {
     const result = await work();
+    result?.warnings?.forEach(warning => toast(warning, 'warning'));
     toast(describe(result));
-    return result;
+    return result ?? true;
   } catch (error) {
     toast(error.message, 'failed');
     return null;

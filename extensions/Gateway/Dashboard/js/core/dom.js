@@ -83,20 +83,23 @@ export function setValue(field, value) {
  * Marks a button as applicable or not. Unlike a hidden or disabled button, it keeps its position and the keyboard focus.
  * @param {HTMLElement} button
  * @param {boolean} isApplicable
+ * @param {string} [condition] names one of several conditions that must all hold
  */
-export function setAvailable(button, isApplicable) {
-  if (isAvailable(button) !== isApplicable) {
-    button.setAttribute('aria-disabled', String(!isApplicable));
+export function setAvailable(button, isApplicable, condition = 'state') {
+  const unmet = button.unmetConditions ??= new Set();
+  unmet[isApplicable ? 'delete' : 'add'](condition);
+  if ((button.ariaDisabled === 'true') !== (unmet.size > 0)) {
+    button.ariaDisabled = String(unmet.size > 0);
   }
 }
 
-/**
- * @param {HTMLElement} button
- * @returns {boolean}
- */
-export function isAvailable(button) {
-  return button.getAttribute('aria-disabled') !== 'true';
-}
+// An unavailable button ignores clicks, including the one by which Enter submits its form.
+addEventListener('click', event => {
+  if (event.target.closest?.('button[aria-disabled="true"]')) {
+    event.preventDefault();
+    event.stopPropagation();
+  }
+}, { capture: true });
 
 /** Gives a list of elements the children that belong to these items, made once for each key and kept. */
 export function keyed(parent, items, keyOf, make, update) {

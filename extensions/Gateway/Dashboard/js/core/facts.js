@@ -13,7 +13,6 @@ export function showFacts(parent, app) {
   setText(facts.leader, state.leader ?? 'none');
   setText(facts.term, count(state.term));
   setText(facts.healthy, healthyText(state.margin));
-  setHidden(facts.stale, state.margin.voters === 0 || state.margin.usable * 2 > state.margin.voters);
   setText(facts.rate, rate(history.rate));
   setText(facts.token, state.limitedToken);
   setHidden(facts.token.parentElement, !state.limitedToken);
@@ -35,11 +34,9 @@ function makeFacts(parent) {
     parent.append(h('span', { class: `fact ${className}` }, h('span', { class: 'fact-label', text: label }), ' ', value));
     return value;
   };
-  const stale = h('span', { class: 'fact bad', text: 'no majority: data may be stale' });
-  parent.append(h('span', { class: 'fact' }, cluster), problems, stale);
+  parent.append(h('span', { class: 'fact' }, cluster), problems);
   return {
     problems,
-    stale,
     cluster,
     leader: make('leader', 'fact-leader'),
     term: make('term', 'fact-term'),

@@ -106,6 +106,11 @@ export function moment(text) {
   return isToday ? clockMs(time) : `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())} ${clock(time)}`;
 }
 
+/** @param {string | null | undefined} time of the API */
+export function toSecond(time) {
+  return moment(time).replace(/\.\d+$/, '');
+}
+
 /**
  * Bytes as people write them.
  * @param {string} base64 or its beginning

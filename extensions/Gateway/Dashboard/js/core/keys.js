@@ -42,7 +42,7 @@ export function bindKeys(button, router) {
         router.open('messages');
       }
 
-      document.querySelector('[data-key="write"]').click();
+      document.querySelector('[data-key="write"]:not([data-denied])')?.click();
     } else if (event.key === '?') {
       show();
     }

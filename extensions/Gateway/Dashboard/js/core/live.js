@@ -1,5 +1,7 @@
 // The one WebSocket of the page. It comes back by itself, later each time, and takes up what was watched and followed.
 
+import { outage } from './api.js';
+
 const firstPauseMs = 500;
 const longestPauseMs = 10_000;
 
@@ -45,7 +47,7 @@ export class Live {
   }
 
   /**
-   * Follows a topic or a log. `command` is asked for each time the connection is made, so that it goes on where it was;
+   * Follows a topic, a job or a log. `command` is asked for each time the connection is made, so that it goes on where it was;
    * `receive` gets frames. Answers a function that ends it. The gateway knows each by a name of its own: what was on its way
    * when one ended is not taken for news of the next.
    */
@@ -100,6 +102,10 @@ export class Live {
       }
 
       return;
+    }
+
+    if (frame.type === 'failure' && outage.isOn) {
+      frame.detail = outage.text;
     }
 
     const feed = frame.type === 'failure' ? frame.feed : frame.type;

@@ -1,6 +1,10 @@
 // Asks for something again and again while it is shown, one question at a time.
 
+import { ApiError, outage } from './api.js';
 import { schedule } from './frame.js';
+
+/** Without a majority, a request that is open for this long is taken to wait for one. */
+const stalledMs = 700;
 
 export class Poll {
   #ask;
@@ -52,6 +56,8 @@ export class Poll {
     const asking = new AbortController();
     this.#asking = asking;
     let pauseMs = this.#pauseMs;
+    const waiting = new ApiError(outage.text, 'no_majority', 503);
+    const stalled = setInterval(() => outage.isOn && this.#asking === asking && this.#fail(waiting), stalledMs);
     try {
       const start = performance.now();
       const answer = await this.#ask(asking.signal);
@@ -59,10 +65,11 @@ export class Poll {
       schedule(() => this.#asking === asking && this.#draw(answer));
     } catch (error) {
       if (this.#asking === asking) {
-        this.#fail(error);
+        this.#fail(outage.isOn && error.isTransient ? waiting : error);
       }
     }
 
+    clearInterval(stalled);
     if (this.#asking === asking) {
       this.#timer = setTimeout(() => this.#look(), pauseMs);
     }

@@ -7,7 +7,7 @@ import { h, keyed, setClass, setHidden, setText } from './dom.js';
 
 /**
  * @typedef {{ result: 'warn' | 'fail', check: string, target: string, message: string, action: string | null, subject: string,
- *   remedies: { action: string, target: string }[] }} Problem
+ *   remedies: import('../overview/remedies.js').Remedy[] }} Problem
  */
 
 /** @type {Record<string, string>} */

@@ -8,7 +8,10 @@ import { confirm, perform } from '../core/dialog.js';
 import { beginning, count, moment, plural } from '../core/format.js';
 import { panel, scrollBox } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
+import { lettersChanged } from '../core/results.js';
+import { guard } from '../core/rights.js';
 import { fieldLine, headersOf } from '../messages/fields.js';
+import { placeOf } from '../messages/identity.js';
 import { showMessage } from '../messages/opened.js';
 import { letterCommands } from './commands.js';
 
@@ -62,10 +65,12 @@ export function deadLetters() {
 
     frame.ready();
     boxes = new Map();
-    keyed(rows, letters, ({ message }) => `${placeText(message)} ${message.timestamp}`, letter => {
+    keyed(rows, letters, ({ message }) => `${message.topic}/${placeOf(message)}`, letter => {
       const box = h('input', { type: 'checkbox', 'aria-label': `Select ${placeText(letter.message)}`, on: { change: showChosen } });
       return { element: letterRow(letter, box), box };
     }, ({ box }, letter) => boxes.set(box, letter.message));
+    guard(sendBack, `Write:Topic:${letters[0]?.fromTopic ?? ''}`);
+    guard(forget, `Delete:Topic:${topic}`);
     setHidden(older, next === null);
     setHidden(newest, place === '');
     showChosen();
@@ -79,8 +84,9 @@ export function deadLetters() {
     showChosen();
   }
 
+  /** Oldest first, because a command sends letters back in the order in which it names them. */
   function chosen() {
-    return [...boxes].filter(([box]) => box.checked).map(([, message]) => ({ partition: message.partition, offset: message.offset }));
+    return [...boxes].filter(([box]) => box.checked).map(([, { topicNumber, partition, offset }]) => ({ topicNumber, partition, offset })).reverse();
   }
 
   function showChosen() {
@@ -93,6 +99,7 @@ export function deadLetters() {
 
   async function act(pressed, action) {
     const letters = chosen();
+    const route = path`/cluster/dead-letters/${topic}/${action}`;
     const what = plural(letters.length, 'dead letter');
     const isSure = action === 'send-back' || await confirm({
       title: `Remove ${what}?`,
@@ -100,7 +107,7 @@ export function deadLetters() {
       action: 'Remove',
     });
     if (isSure) {
-      await perform(pressed, () => changeLetters(topic, action, letters), text => text);
+      await perform(pressed, () => post(route, { letters }), result => lettersChanged(action, result));
       if (poll.isRunning) {
         chooseAll(false);
         poll.start();
@@ -124,18 +131,6 @@ export function deadLetters() {
     },
     close: () => poll.stop(),
   };
-}
-
-/** Sends letters back or removes them; says what came of it, as an error if some are left. */
-async function changeLetters(topic, action, letters) {
-  const { done, kept, errors } = await post(path`/cluster/dead-letters/${topic}/${action}`, { letters });
-  const text = `${action === 'send-back' ? 'sent back' : 'removed'} ${plural(done, 'dead letter')}`
-    + `${kept > 0 ? `; ${count(kept)} of them also remain in this topic, because the token may not delete messages or the limit on deleted messages is reached` : ''}`;
-  if (errors.length > 0) {
-    throw new Error(`${text}; ${count(errors.length)} failed: ${errors[0].error}`);
-  }
-
-  return text;
 }
 
 function letterRow(letter, box) {

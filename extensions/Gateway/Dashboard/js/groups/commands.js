@@ -26,16 +26,18 @@ export function groupCommands(name, noun) {
 
 /**
  * @param {string} group
- * @param {{ topic: string, to?: string, offset?: number, time?: string }} reset as the API takes it
+ * @param {{ topic: string, partition?: number, to?: string, offset?: number, time?: string }} reset as the API takes it
  * @returns {import('../core/commands.js').Commands}
  */
 export function resetCommands(group, reset) {
-  const { topic, to, offset, time } = reset;
+  const { topic, partition, to, offset, time } = reset;
   return {
     curl: curl('POST', path`/v1/groups/${group}/reset`, reset),
-    console: withOptions(`wiber groups reset ${sh(group)}`, sh, [['--topic', topic], ['--to', to ?? offset?.toString()], ['--since', time]]),
+    console: withOptions(`wiber groups reset ${sh(group)}`, sh, [
+      ['--topic', topic], ['--partition', partition?.toString()], ['--to', to ?? offset?.toString()], ['--since', time]]),
     powerShell: withOptions(
-      `Reset-WiberConsumerGroup ${powerShell(group)} ${powerShell(topic)}`, powerShell, [['-To', to ?? offset?.toString()], ['-Since', time]]),
+      `Reset-WiberConsumerGroup ${powerShell(group)} ${powerShell(topic)}`, powerShell,
+      [['-Partition', partition?.toString()], ['-To', to ?? offset?.toString()], ['-Since', time]]),
   };
 }
 

@@ -10,6 +10,8 @@ import { count, duration, plural } from '../core/format.js';
 import { facts, panel, scrollBox, tableHead } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
 import { problemList } from '../core/problems.js';
+import { groupChanged, removed } from '../core/results.js';
+import { guard } from '../core/rights.js';
 import { groupCommands } from './commands.js';
 import { groupProblems } from './list.js';
 import { askReset } from './reset.js';
@@ -45,7 +47,8 @@ export function groupPage({ noun, factNames, draw, hide, start }) {
   let group = null;
 
   const section = `${noun}s`;
-  const poll = new Poll(signal => read(name, signal), show, error => say('error', error.message));
+  const poll = new Poll(signal => read(name, signal), show,
+    (/** @type {any} */ error) => say('error', error.code === 'unknown_group' ? `The ${noun} ${name} does not exist.` : error.message));
   const refresh = () => poll.isRunning && poll.start();
 
   /**
@@ -53,8 +56,7 @@ export function groupPage({ noun, factNames, draw, hide, start }) {
    * @param {string} action
    */
   const pauseButton = (text, action) => button(text, 'plain', async pressed => {
-    const target = name;
-    await perform(pressed, () => post(path`/v1/groups/${target}/${action}`), () => `${action}d ${target}`);
+    await perform(pressed, () => post(path`/v1/groups/${name}/${action}`), groupChanged);
     refresh();
   });
   const [pause, resume] = [pauseButton('Pause', 'pause'), pauseButton('Resume', 'resume')];
@@ -65,8 +67,10 @@ export function groupPage({ noun, factNames, draw, hide, start }) {
   const warning = h('p', { class: 'bad' });
   const partitions = h('tbody');
   const commands = commandButton(() => groupCommands(name, noun));
-  const starts = start ? [button('Start job', 'primary', () => group && start(name))] : [];
-  const tools = [...starts, pause, resume, commands, button('Delete', 'danger', askDelete)];
+  const starts = start ? [button('Start job', 'primary', () => start(name))] : [];
+  const reset = button('Reset offsets', 'plain', () => group && askReset(group, refresh));
+  const deletion = button('Delete', 'danger', askDelete);
+  const tools = [...starts, pause, resume, commands, deletion];
   const frame = panel({ title: noun, back: [`All ${section}`, addressOf(section)], tools, fold: 'Actions' },
     problems.element, warning, about.element);
 
@@ -76,7 +80,7 @@ export function groupPage({ noun, factNames, draw, hide, start }) {
    */
   function say(kind, text) {
     frame.say(kind, text);
-    [pause, resume].forEach(each => setAvailable(each, false));
+    [...starts, pause, resume, reset, deletion].forEach(each => setAvailable(each, false));
     hide();
   }
 
@@ -92,6 +96,8 @@ export function groupPage({ noun, factNames, draw, hide, start }) {
     frame.ready();
     problems.show(groupProblems(group));
     setText(warning, warningsOf(group, texts[noun].item));
+    [...starts, reset, deletion].forEach(each => setAvailable(each, true));
+    starts.forEach(each => guard(each, `Write:Topic:${group?.partitions[0]?.topic ?? name}`));
     setAvailable(pause, !group.paused && group.kind !== 'kafka');
     setAvailable(resume, Boolean(group.paused));
     showOldest(reading);
@@ -119,7 +125,7 @@ export function groupPage({ noun, factNames, draw, hide, start }) {
   async function askDelete(pressed) {
     const target = name;
     if (await confirm({ title: `Delete the ${noun} ${target}?`, text: texts[noun].deletion, action: `Delete ${noun}` })
-      && await perform(pressed, () => remove(path`/v1/groups/${target}`).then(() => true), () => `deleted the ${noun} ${target}`)) {
+      && await perform(pressed, () => remove(path`/v1/groups/${target}`), removed(`deleted the ${noun} ${target}`))) {
       visit(addressOf(section));
     }
   }
@@ -128,7 +134,7 @@ export function groupPage({ noun, factNames, draw, hide, start }) {
     frame,
     about,
     refresh,
-    reset: button('Reset offsets', 'plain', () => group && askReset(group, refresh)),
+    reset,
     partitions: scrollBox('Partitions', h('table', {}, h('caption', { text: 'Partitions' }),
       tableHead(['Topic', 'Partition', 'Next offset', 'End offset', 'Lag', 'Member']), partitions)),
     topic: () => group?.partitions[0]?.topic,
@@ -138,6 +144,8 @@ export function groupPage({ noun, factNames, draw, hide, start }) {
       if (next !== name) {
         [name, group] = [next, null];
         setText(frame.heading, name);
+        [pause, resume, reset, deletion].forEach(each => guard(each, `Delete:Group:${name}`));
+        starts.forEach(each => guard(each, 'Write:Topic:'));
         say('loading', 'Loading …');
       }
 

@@ -64,6 +64,9 @@ export class Terminal {
         follow.checked = this.#follows;
       }), { passive: true });
     }
+
+    // Lines wrap anew when the pane changes its size.
+    new ResizeObserver(() => this.#scroll()).observe(this.#screen);
     this.element = h('section', { class: 'panel terminal', 'aria-label': `Log of ${id}` },
       h('header', { class: 'terminal-head' },
         h('div', { class: 'terminal-node' }, h('h2', { text: id }), this.#role, this.#buttons.element), this.#status, this.#filter,
@@ -151,16 +154,14 @@ export class Terminal {
     return filter === '' ? lines : lines.filter(line => line.toLowerCase().includes(filter));
   }
 
-  /** Lines that come into view may turn out to be several high, and the end is further down then. */
   #scroll() {
-    if (this.#follows && !this.#isAtEnd(2)) {
+    if (this.#follows) {
       this.#screen.scrollTop = this.#screen.scrollHeight;
-      requestAnimationFrame(() => this.#scroll());
     }
   }
 
-  #isAtEnd(pixels = 30) {
-    return this.#screen.scrollHeight - this.#screen.scrollTop - this.#screen.clientHeight < pixels;
+  #isAtEnd() {
+    return this.#screen.scrollHeight - this.#screen.scrollTop - this.#screen.clientHeight < 30;
   }
 }
 

@@ -1,16 +1,18 @@
 // Finding messages: what the address says is looked for and shown, page by page, or live as they are stored.
 
 import { replaceAddress, visit } from '../core/address.js';
+import { outage } from '../core/api.js';
 import { h, setHidden, setText } from '../core/dom.js';
 import { plural } from '../core/format.js';
+import { OpenedDialog } from '../core/opened.js';
 import { panel } from '../core/panel.js';
 import { openMessage } from './detail.js';
 import { viewForm } from './form.js';
+import { parsePlace, placeOf, topicWatch } from './identity.js';
 import { LiveTail } from './livetail.js';
-import { OpenedMessage } from './opened.js';
 import { cursorBehind, partLookedThrough } from './query.js';
 import { isHidden, search } from './search.js';
-import { MessageTable, placeOf } from './table.js';
+import { MessageTable } from './table.js';
 import { addressOfView, describeConditions, viewOf, viewOfTopic } from './view.js';
 
 /**
@@ -27,8 +29,9 @@ export function browserPanel(app, { tools, sendAgain }) {
   const on = h('button', { type: 'button', class: 'plain', on: { click: () => go({ ...view, page: next }) } });
   const hiddenLine = h('p', { class: 'notice', role: 'status' });
   const pages = h('div', { class: 'pages' }, back, on);
+  const watch = topicWatch(load, text => say('error', text));
   const frame = panel({ title: 'Messages', className: 'browser', tools, fold: 'Options' },
-    form.element, h('div', { class: 'browse-line' }, status, stop, form.limit), hiddenLine, state, table.element, pages);
+    form.element, h('div', { class: 'browse-line' }, status, stop, form.limit), hiddenLine, watch.element, state, table.element, pages);
   const tail = new LiveTail(app, 'browse', table, text => setText(status, text));
 
   /** @type {import('./view.js').View | null} */
@@ -39,7 +42,7 @@ export function browserPanel(app, { tools, sendAgain }) {
 
   // The places of the pages in front of this one, as far as they were seen here.
   let pagesBefore = [];
-  const opened = new OpenedMessage();
+  const opened = new OpenedDialog();
 
   /** Shows a view; the same one is looked for again. */
   function go(wanted) {
@@ -65,6 +68,10 @@ export function browserPanel(app, { tools, sendAgain }) {
       const seen = pagesBefore.indexOf(wanted.page);
       pagesBefore = !turned || wanted.page === '' ? [] : seen >= 0 ? pagesBefore.slice(0, seen)
         : wanted.page === view.page ? pagesBefore : [...pagesBefore, view.page];
+      if (wanted.topic !== view?.topic) {
+        table.show([]);
+      }
+
       view = wanted;
       shown = place;
       form.show(view);
@@ -89,17 +96,17 @@ export function browserPanel(app, { tools, sendAgain }) {
   }
 
   function showOpen() {
-    const [partition, offset] = view.open.split('@').map(Number);
-    opened.follow(
-      view.open,
-      closed => openMessage(table.find(view.open) ?? { topic: view.topic, partition, offset }, { changed: load, closed, sendAgain, find, beside }),
-      () => visit(addressOfView({ ...view, open: '' })));
-  }
+    const position = parsePlace(view.topic, view.open);
 
-  /** Goes to the message above or below the one that is open; null where there is none. */
-  function beside(step) {
-    const place = table.beside(view.open, step);
-    return place === undefined ? null : () => replaceAddress(addressOfView({ ...view, open: place }));
+    // Goes to the message above or below the one that is open; null where there is none.
+    const beside = step => {
+      const message = table.find(position, step);
+      return message ? () => replaceAddress(addressOfView({ ...view, open: placeOf(message) })) : null;
+    };
+    opened.follow(
+      position ? `${view.topic}/${view.open}` : '',
+      closed => openMessage(table.find(position) ?? position, { changed: load, closed, sendAgain, find, beside }),
+      () => visit(addressOfView({ ...view, open: '' })));
   }
 
   /** Finds the messages that have something in common with one. */
@@ -114,10 +121,12 @@ export function browserPanel(app, { tools, sendAgain }) {
     const { topic } = view;
     asking = ours;
     say('loading', 'Loading …');
+    watch.loading(topic);
     let found = { messages: [], next: '' };
     try {
       found = await search(view, ours.signal, (part, answer) => {
         found = part;
+        watch.loaded(answer);
         showPart(part, answer);
       });
     } catch (error) {
@@ -188,6 +197,7 @@ export function browserPanel(app, { tools, sendAgain }) {
   }
 
   function showFailure(error) {
+    watch.failed(error);
     if (error.code === 'unknown_topic' && view.live) {
       // What is not there yet can be waited for.
       ready();
@@ -196,7 +206,7 @@ export function browserPanel(app, { tools, sendAgain }) {
       return;
     }
 
-    say('error', error.message);
+    say('error', outage.isOn && error.isTransient ? outage.text : error.message);
   }
 
   function sayWhyNoTopic() {
@@ -260,6 +270,7 @@ export function browserPanel(app, { tools, sendAgain }) {
 
     hide() {
       halt();
+      watch.stop();
       shown = '';
       opened.close();
     },

@@ -3,16 +3,18 @@
 import { visit } from '../core/address.js';
 import { describeRefresh, get, localRead, path, query, remove } from '../core/api.js';
 import { commandButton, copyText } from '../core/commands.js';
-import { h, setHidden, setText } from '../core/dom.js';
+import { h, setAvailable, setHidden, setText } from '../core/dom.js';
 import { confirm, openDialog, perform, toast } from '../core/dialog.js';
 import { count, moment, ms } from '../core/format.js';
 import { Poll } from '../core/poll.js';
+import { removed } from '../core/results.js';
+import { guard, permit } from '../core/rights.js';
 import { deleteCommands, readCommands } from './commands.js';
 import { headersOf, headerText, keyText } from './fields.js';
+import { isAt, placeOf } from './identity.js';
 import { payloadView } from './payload.js';
-import { headsOf } from './search.js';
+import { headsOf, wholeChars } from './search.js';
 import { addressOfView, viewOfTopic } from './view.js';
-import { parseMessages } from './written.js';
 
 /** Characters of a payload that are loaded without being asked for. */
 const charsMax = 200_000;
@@ -20,7 +22,7 @@ const presencePauseMs = 5_000;
 
 /**
  * Opens a message at once with what is known of it, and asks for the rest.
- * @param {object} message a message, its head, or only topic, partition and offset
+ * @param {object} message a message, its head, or only its position
  * @param {object} [actions] what the place that opens it can do
  * @param {() => void} [actions.changed] the message was deleted
  * @param {() => void} [actions.closed] can be called more than once
@@ -36,12 +38,22 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
   const staleness = h('p', { class: 'bad', role: 'status', hidden: true });
 
   // A message never changes, but it can be deleted or expire while it is open.
-  const presence = new Poll(signal => read(1, signal), () => setHidden(staleness, true), error => {
-    setText(staleness, describeRefresh(error));
-    setHidden(staleness, known.payload === undefined);
+  const presence = new Poll(signal => read(isLoaded() ? 1 : charsMax, localRead, signal), now => {
+    if (!isLoaded()) {
+      known = now;
+      show();
+    }
+
+    setHidden(staleness, true);
+    setAvailable(removal, true);
+  }, error => {
+    setText(staleness, known.payload === undefined ? error.message : describeRefresh(error));
+    setHidden(staleness, false);
+    setHidden(content, known.payload === undefined);
+    setAvailable(removal, false);
   }, presencePauseMs);
   const button = (text, click, props = { class: 'plain' }) => h('button', { type: 'button', text, on: { click }, ...props });
-  const removal = button('Delete', () => deleteMessage(), { class: 'danger' });
+  const removal = guard(button('Delete', () => deleteMessage(), { class: 'danger' }), `Delete:Topic:${topic}`);
   const steps = beside
     ? [['ArrowLeft', -1, '↑', 'Message above'], ['ArrowRight', 1, '↓', 'Message below']].map(([key, step, text, label]) => ({
       key, step, element: button(text, () => beside(step)?.(), { class: 'plain', 'aria-label': label, title: label }),
@@ -52,6 +64,7 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
   });
   refresh();
   let known = message;
+  setAvailable(removal, known.payload !== undefined);
   show();
   const dialog = openDialog(place, [staleness, content], [
     ...steps.map(step => step.element),
@@ -62,13 +75,13 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
     })),
     button('Copy payload', () => withWhole(whole => copyText(whole.payload))),
     sendAgain
-      ? button('Send again', () => withWhole(whole => {
+      ? permit(button('Send again', () => withWhole(whole => {
         close();
         sendAgain(whole);
-      }))
+      })), 'Write:Topic:')
       : button('Show in Messages', () => {
         close();
-        visit(addressOfView({ ...viewOfTopic(topic), open: `${partition}@${offset}` }));
+        visit(addressOfView({ ...viewOfTopic(topic), open: placeOf(known) }));
       }),
     button('Close', close, { class: 'plain', autofocus: true }),
   ]);
@@ -76,10 +89,16 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
   dialog.addEventListener('cancel', closed);
   dialog.addEventListener('close', closed);
   dialog.addEventListener('close', () => presence.stop());
-  presence.startLater();
   dialog.addEventListener('keydown', event => steps.find(step => step.key === event.key)?.element.click());
-  if (known.payload === undefined || known.areFieldsCut || (known.isCut && known.payloadChars <= charsMax)) {
-    ask(charsMax).then(show, error => content.replaceChildren(h('p', { class: 'state error', text: error.message })));
+  if (isLoaded()) {
+    presence.startLater();
+  } else {
+    presence.start();
+  }
+
+  /** Whether the message is known as far as it is shown without being asked for. */
+  function isLoaded() {
+    return known.charsMax >= charsMax || (known.payload !== undefined && !known.areFieldsCut && (!known.isCut || known.payloadChars > charsMax));
   }
 
   /** The event `close` is asynchronous, so it can arrive after the user's next action. */
@@ -88,30 +107,24 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
     closed();
   }
 
-  /** Asks for the message; for all of it without a limit. */
-  async function ask(payloadCharsMax) {
-    known = await read(payloadCharsMax);
-  }
-
-  async function read(payloadCharsMax, signal) {
+  /** Fails unless the position still has the message that is shown. */
+  async function read(payloadCharsMax, consistency, signal) {
     const url = path`/v1/topics/${topic}/messages` + query({ partition, offset, limit: 1 });
 
     // The link of a retried job leads to its sent-back copy, which lists omit.
-    const accept = { ...localRead, Accept: 'application/json;sent-back=true' };
-    const answer = payloadCharsMax
-      ? await get(url, signal, undefined, { ...accept, ...headsOf(payloadCharsMax) })
-      : await get(url, signal, parseMessages, accept);
-    if (answer.messages[0]?.offset !== offset) {
-      throw new Error(`${place} was not found: it was deleted, has expired, or was never stored.`);
+    const headers = { ...consistency, ...headsOf(payloadCharsMax), Accept: 'application/json;sent-back=true' };
+    const { messages: [found] } = await get(url, signal, undefined, headers);
+    if (!isAt(found, known)) {
+      throw new Error(`${place} was not found: it or its topic was deleted, it has expired, or it was never stored.`);
     }
 
-    return answer.messages[0];
+    return { ...found, charsMax: payloadCharsMax };
   }
 
   async function withWhole(work) {
     try {
       if (known.payload === undefined || known.isCut || known.areFieldsCut) {
-        await ask();
+        known = await read(wholeChars, localRead);
       }
 
       work(known);
@@ -126,6 +139,7 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
       return;
     }
 
+    setHidden(content, false);
     const rest = known.isCut && known.payloadChars > charsMax
       ? button(`Load all ${count(known.payloadChars)} characters`, () => withWhole(show))
       : null;
@@ -149,13 +163,11 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
       return;
     }
 
-    const answer = await perform(
-      removal,
-      async () => {
-        await remove(path`/v1/topics/${topic}/messages/${offset}` + `?partition=${partition}`);
-        return true;
-      },
-      () => `deleted ${place}`);
+    const answer = await perform(removal, async () => {
+      // The topic can have been recreated while the question was open.
+      await read(1, { 'Wiber-Read-Stable': 'true' });
+      return remove(path`/v1/topics/${topic}/messages/${offset}` + `?partition=${partition}`);
+    }, removed(`deleted ${place}`));
     if (answer) {
       close();
       changed();

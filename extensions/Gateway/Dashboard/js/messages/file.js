@@ -3,8 +3,9 @@
 import { path, upload } from '../core/api.js';
 import { h, setText } from '../core/dom.js';
 import { openDialog, toast } from '../core/dialog.js';
-import { count, plural } from '../core/format.js';
+import { count } from '../core/format.js';
 import { field, select } from '../core/panel.js';
+import { imported } from '../core/results.js';
 
 /** The gateway reads no more of a request. */
 const bytesMax = 1 << 30;
@@ -14,7 +15,7 @@ const formats = [
   ['ndjson', 'JSON Lines, as written by Export', /\.(jsonl|ndjson)$/i],
   ['lines', 'text, one message per line', /\.(txt|log)$/i],
   ['json', 'a single JSON message', /\.json$/i],
-  ['file', 'a single message, unchanged', /^/],
+  ['file', 'a single message, unchanged', /(?<!\.csv)$/i],
 ];
 
 /**
@@ -25,7 +26,7 @@ const formats = [
 export function publishFile(shownTopic, stored) {
   const topic = h('input', { name: 'topic', list: 'topics', required: true, autocomplete: 'off', spellcheck: 'false', value: shownTopic });
   const file = h('input', { name: 'file', type: 'file', required: true });
-  const kind = select(formats.map(([name, label]) => [name, label]), { name: 'kind' });
+  const kind = select(formats.map(([name, label]) => [name, label]), { name: 'kind', required: true });
   const status = h('p', { class: 'hint', role: 'status' });
   const start = h('button', { type: 'submit', class: 'primary', text: 'Publish file', form: 'publish-file' });
   const close = h('button', { type: 'button', class: 'plain', text: 'Close', on: { click: () => dialog.close() } });
@@ -35,7 +36,8 @@ export function publishFile(shownTopic, stored) {
   const ending = new AbortController();
   dialog.addEventListener('close', () => ending.abort());
   file.addEventListener('change', () => {
-    [kind.value] = formats.find(([, , pattern]) => pattern.test(file.files[0]?.name ?? ''));
+    kind.value = formats.find(([, , pattern]) => pattern.test(file.files[0]?.name ?? ''))?.[0] ?? '';
+    setText(status, kind.value ? '' : 'A CSV export cannot be published, because it lacks fields: export JSON Lines instead. For any other CSV file, choose a format.');
   });
   form.addEventListener('submit', async event => {
     event.preventDefault();
@@ -49,7 +51,7 @@ export function publishFile(shownTopic, stored) {
     setText(status, `Publishing ${chosen.name} … Close stops it.`);
     try {
       const result = await upload(path`/cluster/import/${topic.value.trim()}?format=${kind.value}`, chosen, ending.signal);
-      setText(status, describe(result));
+      setText(status, imported(result));
       if (result.last) {
         stored(result.last);
       }
@@ -63,13 +65,4 @@ export function publishFile(shownTopic, stored) {
 
     start.disabled = false;
   });
-}
-
-/**
- * @param {{ stored: number, duplicates: number, delayed: number, isBinary: boolean }} result
- * @returns {string}
- */
-function describe({ stored, duplicates, delayed, isBinary }) {
-  return stored + duplicates === 0 ? 'The file is empty.' : `${plural(stored, 'message')} stored${isBinary ? ' as binary data' : ''}`
-    + `${delayed === 0 ? '' : `, ${count(delayed)} delayed`}${duplicates === 0 ? '' : `, ${count(duplicates)} skipped as duplicates`}.`;
 }

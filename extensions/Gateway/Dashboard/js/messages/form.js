@@ -10,7 +10,7 @@ const wide = matchMedia('(min-width: 48rem)');
 
 /** The conditions that the form has a field for, with what stands over it. */
 const fields = [
-  ['key', 'Key'], ['id', 'Id'], ['header', 'Header', { placeholder: 'name:value' }], ['sender', 'Sender'], ['recipient', 'Recipient'],
+  ['key', 'Key'], ['id', 'Id'], ['header', 'Header', { placeholder: 'name: value' }], ['sender', 'Sender'], ['recipient', 'Recipient'],
   ['since', 'Since', { type: 'datetime-local', step: '1' }], ['until', 'Until', { type: 'datetime-local', step: '1' }],
 ];
 
@@ -45,6 +45,9 @@ export function viewForm(submitted) {
   // A key that is no text has no field, and stays until the filter is cleared.
   let keyBase64 = '';
   let partitions = 0;
+
+  // A typed header is read as the publish form reads it. That of a link is exact, because its value can begin with a space.
+  let exactHeader = '';
   const fit = () => {
     setHidden(offsetField, from.value !== 'offset');
     inputs.since.disabled = from.value === 'offset';
@@ -96,6 +99,7 @@ export function viewForm(submitted) {
       keyBase64: inputs.key.value === '' ? keyBase64 : '',
       text: text.value,
       ...Object.fromEntries(Object.entries(inputs).map(([name, input]) => [name, input.value])),
+      header: inputs.header.value === exactHeader ? exactHeader : inputs.header.value.trim().replace(/\s*:\s*/, ':'),
       since: from.value === 'offset' ? '' : apiTime(inputs.since.value),
       until: apiTime(inputs.until.value),
     }),
@@ -108,6 +112,7 @@ export function viewForm(submitted) {
       }
 
       keyBase64 = view.keyBase64;
+      exactHeader = view.header;
       limit.value = String(view.limit);
       live.checked = view.live;
       const used = [...Object.keys(inputs), 'keyBase64'].filter(name => view[name] !== '').length;

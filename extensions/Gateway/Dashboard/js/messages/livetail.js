@@ -36,16 +36,18 @@ export class LiveTail {
     this.#leftOut = 0;
     let place = cursor;
     const { topic } = view;
-    const command = () => ({ ...liveConditions(view), ...placeParameters(place), isThinned: true });
-    this.tell(`Live: waiting for messages in ${topic}`);
+    const command = () => {
+      this.tell(`Live: waiting for messages in ${topic}${cursor === '' ? ', which does not exist yet' : ''}`);
+      return { ...liveConditions(view), ...placeParameters(place), isThinned: true };
+    };
     this.#end = this.app.live.follow(this.id, command, frame => {
-      if (frame.type === 'notice') {
-        this.tell(frame.hasEnded ? `Not live: ${frame.detail}; retrying …` : `Live: ${frame.detail}`);
-        return;
+      // Other notices are of an outage, which the page reports itself, and would outlast it.
+      if (frame.hasEnded) {
+        this.tell(`Not live: ${frame.detail}; retrying …`);
+      } else if (frame.type === 'messages') {
+        place = cursorBehind(place, [...frame.leftOutEnds, ...frame.messages]);
+        this.#take(frame);
       }
-
-      place = cursorBehind(place, [...frame.leftOutEnds, ...frame.messages]);
-      this.#take(frame);
     });
   }
 

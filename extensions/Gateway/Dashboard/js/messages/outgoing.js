@@ -1,28 +1,18 @@
 // Messages as the API takes them. Pure: values in, texts out.
 
-import { holdsJson } from './written.js';
-
 /**
  * The body of a publish. A JSON payload goes as it was typed: numbers would come out of JSON.parse as others.
- * @param {object} message the fields of the API, the payload as text; what is empty is left out
+ * @param {object} message the fields of the API, the payload as text
+ * @param {boolean} isJson
  * @returns {string}
  */
-export function bodyOf(message) {
-  const given = Object.fromEntries(Object.entries(message).filter(([name, value]) => name === 'payload' || !isEmpty(value)));
-  if (isWrittenAsJson(given)) {
-    requireJson(given.payload);
+export function bodyOf({ payload, ...fields }, isJson) {
+  if (isJson) {
+    requireJson(payload);
   }
 
-  return messageJson(given);
-}
-
-/**
- * A message as one line of JSON, its payload as it is stored.
- * @param {object} message
- */
-export function messageJson({ payload, ...fields }) {
-  const written = isWrittenAsJson({ payload, ...fields }) ? payload : JSON.stringify(payload);
-  return `{${[...Object.entries(fields).map(([name, value]) => `${JSON.stringify(name)}:${JSON.stringify(value)}`), `"payload":${written}`].join()}}`;
+  // The placeholder is the last member, and is replaced.
+  return `${JSON.stringify({ ...fields, payload: 0 }).slice(0, -'0}'.length)}${isJson ? payload : JSON.stringify(payload)}}`;
 }
 
 /**
@@ -55,15 +45,6 @@ export function parseHeaderLines(lines) {
   }
 
   return Object.fromEntries(headers);
-}
-
-function isEmpty(value) {
-  return value === undefined || value === null || value === '' || value === false
-    || (typeof value === 'object' && Object.keys(value).length === 0);
-}
-
-function isWrittenAsJson(message) {
-  return !message.payloadIsNull && !message.encoding && holdsJson(message);
 }
 
 function requireJson(payload) {

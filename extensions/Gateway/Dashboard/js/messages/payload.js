@@ -3,7 +3,7 @@
 import { h } from '../core/dom.js';
 import { count } from '../core/format.js';
 import { jsonTree } from './jsontree.js';
-import { holdsJson, looksLikeJson } from './written.js';
+import { looksLikeJson } from './written.js';
 
 /** Characters of a text, and bytes of a dump, that are shown at first. */
 const charsMax = 100_000;
@@ -23,7 +23,7 @@ export function payloadView(message) {
   } else if (encoding === 'base64') {
     const bytes = atob(payload.slice(0, payload.length - payload.length % 4));
     inParts(box, bytes.length, bytesMax, 'bytes', (from, to) => dump(bytes, from, to));
-  } else if (!isCut && (holdsJson(message) || looksLikeJson(payload))) {
+  } else if (!isCut && (message.isJson || looksLikeJson(payload))) {
     box.append(jsonTree(payload));
   } else {
     inParts(box, payload.length, charsMax, 'characters', (from, to) => payload.slice(from, to));

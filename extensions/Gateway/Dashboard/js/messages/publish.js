@@ -4,12 +4,12 @@ import { path, post, query } from '../core/api.js';
 import { commandButton } from '../core/commands.js';
 import { h, setHidden, setText, setValue } from '../core/dom.js';
 import { perform } from '../core/dialog.js';
-import { ms } from '../core/format.js';
 import { field, panel, select } from '../core/panel.js';
+import { published } from '../core/results.js';
+import { guard } from '../core/rights.js';
 import { publishCommands } from './commands.js';
 import { headersOf } from './fields.js';
 import { bodyOf, headerLines, parseHeaderLines } from './outgoing.js';
-import { holdsJson } from './written.js';
 
 /**
  * The form, closed until somebody wants to write.
@@ -28,7 +28,7 @@ export function publishPanel(shownTopic, stored) {
   const partition = h('input', { name: 'partition', inputmode: 'numeric', placeholder: 'chosen by the node' });
   const acks = select([['', 'topic default'], ['quorum', 'a majority'], ['leader', 'the leader'], ['none', 'no acknowledgement']], { name: 'acks' });
   const carriedText = h('p', { class: 'hint' });
-  const send = h('button', { type: 'submit', class: 'primary', text: 'Publish' });
+  const send = guard(h('button', { type: 'submit', class: 'primary', text: 'Publish' }), 'Write:Topic:');
   const asCommand = commandButton(() => {
     const { topic: name, message, parameters, body } = request();
     return { 'Publish this message': publishCommands(name, message, body, parameters) };
@@ -42,53 +42,60 @@ export function publishPanel(shownTopic, stored) {
     h('div', { class: 'filter-buttons' }, send, asCommand));
   const frame = panel({ title: 'New message', className: 'aside', tools: [close] }, form);
 
-  // What a message that is sent again has and no field can show: a key or headers that are no text, a content type; and its payload
-  // with what the field made of it, which has its own line ends.
-  let carried = {};
-  let original = { payload: '', shown: '' };
+  // The message that is sent again, and how the fields showed it. A field that is not edited keeps the original's value, which it may
+  // be unable to hold: line ends, bytes, or an empty text.
+  let original = {};
+  let shown = new Map();
+  const isKept = input => shown.get(input) === input.value;
 
   // The topic that was last taken over from what is shown: one that somebody typed stays.
   let followed = '';
 
-  const carry = next => {
-    carried = next;
-    key.disabled = carried.keyBase64 !== undefined;
-    headers.disabled = carried.headerList !== undefined;
-    const parts = [key.disabled && 'key', headers.disabled && 'headers'].filter(Boolean).join(' and ');
-    setText(carriedText, parts === '' ? '' : `Binary data is sent unchanged: ${parts}.`);
-    setHidden(carriedText, parts === '');
+  const carry = message => {
+    original = message ?? {};
+    shown = new Map(message ? [text, kind, key, headers, sender, recipient].map(input => [input, input.value]) : []);
+    key.disabled = original.keyBase64 !== undefined;
+    headers.disabled = headerLines(headersOf(original)) === null;
+    const parts = [original.contentType && `content type ${original.contentType}`, key.disabled && 'key', headers.disabled && 'headers'].filter(Boolean);
+    setText(carriedText, `Copied unchanged: ${parts.join(', ')}.`);
+    setHidden(carriedText, parts.length === 0);
   };
 
   const request = () => {
-    const isOfJson = holdsJson({ payload: '', contentType: carried.contentType });
+    const valueOf = input => isKept(input) ? original[input.name] : input.value || undefined;
+    const isNull = kind.value === 'null';
     const message = {
-      ...carried,
-      payload: kind.value === 'null' ? '' : text.value === original.shown ? original.payload : text.value,
-      payloadIsNull: kind.value === 'null',
+      payload: isNull ? '' : valueOf(text) ?? '',
+      payloadIsNull: isNull || undefined,
       encoding: kind.value === 'base64' ? 'base64' : undefined,
-      contentType: isOfJson === (kind.value === 'json') ? carried.contentType : kind.value === 'json' ? 'application/json' : undefined,
-      key: key.value,
-      headers: parseHeaderLines(headers.value),
-      sender: sender.value,
-      recipient: recipient.value,
-      id: id.value,
+      contentType: isKept(kind) ? original.contentType : { json: 'application/json' }[kind.value],
+      key: valueOf(key),
+      keyBase64: original.keyBase64,
+      ...isKept(headers) ? { headerList: original.headerList } : { headers: headers.value ? parseHeaderLines(headers.value) : undefined },
+      sender: valueOf(sender),
+      recipient: valueOf(recipient),
+      id: valueOf(id),
     };
     const parameters = { partition: partition.value.trim(), acks: acks.value };
-    return { topic: topic.value.trim(), message, parameters, body: bodyOf(message) };
+    return { topic: topic.value.trim(), message, parameters, body: bodyOf(message, kind.value === 'json') };
   };
 
   form.addEventListener('submit', async event => {
     event.preventDefault();
-    const began = performance.now();
+    const [began, sent] = [performance.now(), text.value];
     const answer = await perform(send, async () => {
       const { topic: name, parameters, body } = request();
       return post(path`/v1/topics/${name}/messages` + query(parameters), body);
-    }, given => describe(given, performance.now() - began));
-    if (answer) {
-      text.value = '';
-      id.value = '';
-      carry({});
+    }, given => published(given, performance.now() - began));
+
+    // The user may have begun the next message meanwhile.
+    if (answer && text.value === sent) {
+      text.value = id.value = '';
+      carry(null);
       text.focus();
+    }
+
+    if (answer) {
       stored(answer);
     }
   });
@@ -100,7 +107,7 @@ export function publishPanel(shownTopic, stored) {
     frame.element.scrollIntoView({ block: 'nearest' });
   };
   frame.ready();
-  carry({});
+  carry(null);
   setHidden(frame.element, true);
   return {
     element: frame.element,
@@ -121,28 +128,15 @@ export function publishPanel(shownTopic, stored) {
 
     /** Fills the form with a message that was stored; it gets an id of its own. */
     sendAgain(message) {
-      const list = headersOf(message);
-      const lines = headerLines(list);
-      kind.value = message.payloadIsNull ? 'null' : message.encoding === 'base64' ? 'base64' : holdsJson(message) ? 'json' : 'text';
+      kind.value = message.payloadIsNull ? 'null' : message.encoding ?? (message.isJson ? 'json' : 'text');
       text.value = message.payload;
-      original = { payload: message.payload, shown: text.value };
       key.value = message.key ?? '';
-      headers.value = lines ?? '';
+      headers.value = headerLines(headersOf(message)) ?? '';
       sender.value = message.sender ?? '';
       recipient.value = message.recipient ?? '';
       id.value = partition.value = '';
-      carry({
-        keyBase64: message.keyBase64 ?? undefined,
-        headerList: lines === null ? list : undefined,
-        contentType: message.contentType ?? undefined,
-      });
+      carry(message);
       open(message.topic);
     },
   };
-}
-
-function describe(stored, elapsedMs) {
-  return stored.offset === null ? `accepted for ${stored.topic}/${stored.partition} in ${ms(elapsedMs)}`
-    : stored.duplicate ? `duplicate of ${stored.topic}/${stored.partition} @ ${stored.offset}`
-    : `stored as ${stored.topic}/${stored.partition} @ ${stored.offset} in ${ms(elapsedMs)}`;
 }

@@ -4,7 +4,6 @@
 import { get, localRead, path, query } from '../core/api.js';
 import { placesAt } from './query.js';
 import { filterParameters, startParameters } from './view.js';
-import { parseMessages } from './written.js';
 
 /** What a row of the table shows of a payload. */
 const payloadCharsMax = 300;
@@ -15,25 +14,26 @@ const readMax = 1_000;
 /** Has the gateway send only the beginning of each message. */
 export const headsOf = charsMax => ({ 'Wiber-Payload-Chars-Max': String(charsMax) });
 
+/** No message is this long. The gateway returns each payload as its stored text, so the page need not know what is JSON. */
+export const wholeChars = 100_000_000;
+
 /**
  * The answers to the reads of a view, in its order.
  * @param {import('./view.js').View} view with as many messages as are wanted in its `limit`
  * @param {AbortSignal} signal
- * @param {number} [charsMax] how much of each payload; all if it is not given
+ * @param {Record<string, string>} headers
+ * @param {(text: string) => any} [parse]
  * @yields {{ messages: object[], next: string, answer: object }} `next`: the place behind them; empty at the end
  */
-export async function* readOn(view, signal, charsMax) {
+export async function* readOn(view, signal, headers, parse) {
   const isBackwards = view.from === 'latest';
-
-  // A screen may lag. An export reads whole payloads, and must include every acknowledged message.
-  const screenHeaders = charsMax ? { ...headsOf(charsMax), ...localRead } : {};
   let left = view.limit;
   let page = view.page || await firstPage(view, signal);
   while (true) {
     const limit = Math.min(left, readMax);
     const answer = await get(
       path`/v1/topics/${view.topic}/messages` + query({ ...startParameters({ ...view, page, limit }), ...filterParameters(view) }),
-      signal, charsMax ? undefined : parseMessages, { Accept: 'application/json;sent-back=false', ...screenHeaders });
+      signal, parse, { Accept: 'application/json;sent-back=false', ...headers });
     signal.throwIfAborted();
     const { before, cursor, complete } = answer;
     const messages = isBackwards ? answer.messages.toReversed() : answer.messages;
@@ -72,13 +72,12 @@ async function firstPage({ topic, from, offset, partition }, signal) {
  */
 export async function search(view, signal, tell = () => {}) {
   let found = null;
-  for await (const { messages, next, answer } of readOn(view, signal, payloadCharsMax)) {
+  for await (const { messages, next, answer } of readOn(view, signal, { ...headsOf(payloadCharsMax), ...localRead })) {
     found = { messages: [...found?.messages ?? [], ...messages], next, end: found?.end ?? answer.cursor ?? '' };
+    tell(found, answer);
     if (view.live) {
       break;
     }
-
-    tell(found, answer);
   }
 
   return found;

@@ -1,5 +1,6 @@
 import { commandButton } from '../core/commands.js';
 import { h } from '../core/dom.js';
+import { guard, permit } from '../core/rights.js';
 import { browserPanel } from './browser.js';
 import { readCommands } from './commands.js';
 import { publishFile } from './file.js';
@@ -14,7 +15,7 @@ export function messagesSection(app) {
   const browser = browserPanel(app, {
     tools: [
       button('Saved filters', () => showSaved(browser.view)),
-      button('Export', () => browser.view && takeOut(browser.view)),
+      permit(button('Export', () => browser.view && takeOut(browser.view)), 'Read:Topic:'),
       commandButton(() => {
         if (!browser.view) {
           throw new Error('there is no topic to read yet');
@@ -23,8 +24,8 @@ export function messagesSection(app) {
         const { partitions } = app.topics.find(each => each.topic === browser.view.topic) ?? {};
         return { 'Read these messages': readCommands(browser.view, partitions) };
       }),
-      button('Publish file', () => publishFile(browser.view?.topic ?? '', browser.showStored)),
-      button('New message', () => publish.open(), { class: 'primary', 'data-key': 'write' }),
+      guard(button('Publish file', () => publishFile(browser.view?.topic ?? '', browser.showStored)), 'Write:Topic:'),
+      permit(button('New message', () => publish.open(), { class: 'primary', 'data-key': 'write' }), 'Write:Topic:'),
     ],
     sendAgain: message => publish.sendAgain(message),
   });

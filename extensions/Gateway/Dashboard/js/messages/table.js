@@ -3,6 +3,7 @@
 import { h } from '../core/dom.js';
 import { beginning, moment } from '../core/format.js';
 import { headerLine, keyText, peopleText } from './fields.js';
+import { isAt, placeOf } from './identity.js';
 
 const rowsMax = 200;
 const payloadCharsMax = 300;
@@ -47,27 +48,21 @@ export class MessageTable {
     this.#table.classList.toggle('has-partitions', number > 1);
   }
 
-  /** A message that is shown, by its place: `partition@offset`. */
-  find(place) {
-    return this.#messages.get(place);
-  }
-
   /**
-   * The place of the message above (-1) or below (1) one; undefined at the end.
-   * @param {string} place
-   * @param {number} step
+   * The message at a position, or the one above (-1) or below (1) it; undefined if the table has none.
+   * @param {import('./identity.js').Position} position
+   * @param {number} [step]
    */
-  beside(place, step) {
-    const rows = [...this.#body.children].map(row => row.dataset.place);
-    const index = rows.indexOf(place);
-    return index < 0 ? undefined : rows[index + step];
+  find(position, step = 0) {
+    const messages = [...this.#body.children].map(row => this.#messages.get(row.dataset.place));
+    const index = messages.findIndex(message => isAt(message, position));
+    return index < 0 ? undefined : messages[index + step];
   }
 
   /** Shows these messages. Rows that are there already stay, with whoever is at them. */
   show(messages) {
     const rows = [...this.#body.children];
-    const isMore = rows.length <= messages.length && rows.every((row, i) => this.#messages.get(row.dataset.place).topic === messages[i].topic
-      && row.dataset.place === placeOf(messages[i]));
+    const isMore = rows.length <= messages.length && rows.every((row, i) => isAt(this.#messages.get(row.dataset.place), messages[i]));
     if (!isMore) {
       this.#messages.clear();
       this.#table.classList.remove('has-keys', 'has-people');
@@ -125,11 +120,6 @@ export class MessageTable {
       next.querySelector('.row-open').focus();
     }
   }
-}
-
-/** Where a message is within its topic, as addresses say it. */
-export function placeOf({ partition, offset }) {
-  return `${partition}@${offset}`;
 }
 
 function cell(className, ...content) {

@@ -5,9 +5,9 @@ import { openDialog } from '../core/dialog.js';
 import { count, plural } from '../core/format.js';
 import { field, select } from '../core/panel.js';
 import { csvHead, csvLine } from './csv.js';
-import { messageJson } from './outgoing.js';
-import { readOn } from './search.js';
+import { headsOf, readOn, wholeChars } from './search.js';
 import { describeConditions } from './view.js';
+import { parseLines } from './written.js';
 
 const counts = [100, 1_000, 10_000, 100_000];
 
@@ -15,8 +15,8 @@ const counts = [100, 1_000, 10_000, 100_000];
 const charsMax = 256 << 20;
 
 const formats = {
-  jsonl: { label: 'JSON Lines, with all fields', type: 'application/x-ndjson', head: '', line: message => `${messageJson(message)}\n` },
-  csv: { label: 'CSV, for spreadsheets', type: 'text/csv', head: csvHead, line: csvLine },
+  jsonl: { label: 'JSON Lines, with all fields', type: 'application/x-ndjson', head: '', headers: {}, parse: parseLines, line: json => `${json}\n` },
+  csv: { label: 'CSV, for spreadsheets', type: 'text/csv', head: csvHead, headers: headsOf(wholeChars), line: csvLine },
 };
 
 /**
@@ -52,14 +52,14 @@ export function takeOut(view) {
 }
 
 async function save(view, format, signal, tell) {
-  const { type, head, line } = formats[format];
+  const { type, head, headers, parse, line } = formats[format];
   const isBackwards = view.from === 'latest';
   const lines = [];
   let chars = 0;
   let limitReached = '';
 
-  // One message more than the limit shows whether any are left out.
-  reading: for await (const { messages } of readOn({ ...view, limit: view.limit + 1 }, signal)) {
+  // One message more than the limit shows whether any are left out. Unlike a screen's, this read includes every acknowledged message.
+  reading: for await (const { messages } of readOn({ ...view, limit: view.limit + 1 }, signal, headers, parse)) {
     for (const message of messages) {
       limitReached = lines.length === view.limit ? plural(view.limit, 'message') : chars > charsMax ? `${charsMax >> 20} MiB` : '';
       if (limitReached !== '') {

@@ -11,7 +11,7 @@ import { timeText } from './query.js';
  * @property {number} limit messages of a page
  * @property {boolean} live
  * @property {string} page the place of a later page, as an answer gave it; empty for the first
- * @property {string} open the message that is open, `partition@offset`; empty for none
+ * @property {string} open the place of the message that is open; empty for none
  * @property {string} partition empty for all, as all conditions that follow
  * @property {string} key
  * @property {string} keyBase64 a key that is no text

@@ -1,19 +1,12 @@
 // Messages as they were written. JSON.parse would change what payloads hold: 1.10 to 1.1, and 12345678901234567890 to another number.
 
 /**
- * An answer with messages, the payload of each as text: JSON as it stands there, anything else as it is.
+ * The response to a read, with each message as the line of JSON that the node wrote.
  * @param {string} text
  */
-export function parseMessages(text) {
-  const answer = JSON.parse(text);
-  if (answer.messages?.some(holdsJson)) {
-    const written = membersOf(memberOf(text, 'messages'));
-    answer.messages.forEach((message, i) => {
-      message.payload = holdsJson(message) ? memberOf(written[i].value, 'payload') : message.payload;
-    });
-  }
-
-  return answer;
+export function parseLines(text) {
+  const messages = membersOf(text).find(member => member.name === '"messages"')?.value ?? '[]';
+  return { ...JSON.parse(text), messages: membersOf(messages).map(member => member.value) };
 }
 
 /**
@@ -53,20 +46,6 @@ export function membersOf(json) {
   }
 
   return members;
-}
-
-/**
- * A member of an object, as it was written.
- * @param {string} json
- * @param {string} name
- */
-function memberOf(json, name) {
-  return membersOf(json).findLast(member => JSON.parse(member.name) === name)?.value;
-}
-
-/** Whether a payload is a JSON value of its own. */
-export function holdsJson({ payload, contentType }) {
-  return typeof payload !== 'string' || /^\s*application\/json\s*(;|$)/i.test(contentType ?? '');
 }
 
 /** Whether a text is an object or array of JSON: programs of Kafka, and shells, send them and do not say so. */

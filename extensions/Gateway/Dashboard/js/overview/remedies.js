@@ -6,32 +6,37 @@ import { path, post } from '../core/api.js';
 import { button } from '../core/controls.js';
 import { perform } from '../core/dialog.js';
 import { h } from '../core/dom.js';
+import { groupChanged, scheduleChanged } from '../core/results.js';
+import { guard, permit, scheduleRight } from '../core/rights.js';
 import { changeDead } from '../queues/actions.js';
 
+/** @typedef {{ action: string, target: string, topic: string, owner?: string | null }} Remedy only a schedule has a topic */
+
 /**
- * @param {{ action: string, target: string }} remedy
+ * @param {Remedy} remedy
  * @returns {Element}
  */
-export function remedyButton({ action, target }) {
+export function remedyButton(remedy) {
+  const { action, target } = remedy;
+
   /**
    * @param {string} text
    * @param {string} route
-   * @param {string} done
+   * @param {(result: any) => string} describe
    */
-  const posting = (text, route, done) =>
-    button(text, 'plain', pressed => perform(pressed, () => post(route), () => `${done} ${target}`), target);
+  const posting = (text, route, describe) => button(text, 'plain', pressed => perform(pressed, () => post(route), describe), target);
 
   switch (action) {
     case 'causes':
-      return h('a', { class: 'button', href: addressOf('queues', [target], { prefer: 'dead' }), text: 'Show causes' });
+      return permit(h('a', { class: 'button', href: addressOf('queues', [target], { prefer: 'dead' }), text: 'Show causes' }), 'Read:Topic:');
     case 'retry':
-      return button('Retry all', 'plain', pressed => changeDead(pressed, action, target), target);
+      return guard(button('Retry all', 'plain', pressed => changeDead(pressed, action, target), target), `Read:Group:${target}`);
     case 'cancel':
-      return button('Cancel all', 'danger', pressed => changeDead(pressed, action, target), target);
+      return guard(button('Cancel all', 'danger', pressed => changeDead(pressed, action, target), target), `Read:Group:${target}`);
     case 'pause-queue':
-      return posting('Pause queue', path`/v1/groups/${target}/pause`, 'paused');
+      return guard(posting('Pause queue', path`/v1/groups/${target}/pause`, groupChanged), `Delete:Group:${target}`);
     case 'resume-schedule':
-      return posting('Resume schedule', path`/v1/schedules/${target}/resume`, 'resumed');
+      return guard(posting('Resume schedule', path`/v1/schedules/${target}/resume`, scheduleChanged), scheduleRight(remedy));
     case 'log':
       return h('a', { class: 'button', href: addressOf('logs'), text: 'Show logs' });
     case 'start-cluster':

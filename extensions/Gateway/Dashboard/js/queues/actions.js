@@ -4,6 +4,7 @@ import { get, postLines, query } from '../core/api.js';
 import { confirm, perform, toast } from '../core/dialog.js';
 import { h, setText } from '../core/dom.js';
 import { count, plural } from '../core/format.js';
+import { jobsChanged, pastOf } from '../core/results.js';
 
 /**
  * @typedef {'retry' | 'cancel'} Action
@@ -11,32 +12,57 @@ import { count, plural } from '../core/format.js';
  * @typedef {{ changed: number, isLast: boolean, error?: string, warnings?: string[] }} Line
  */
 
-export const pastOf = { retry: 'retried', cancel: 'cancelled' };
-
 const effects = {
   retry: 'A dead job gets all of its attempts again.',
   cancel: 'A cancelled job cannot be retried.',
 };
 
+/** Fires "change" after jobs were cancelled or retried, so that their lists are read again. */
+export const jobChanges = new EventTarget();
+
 /**
- * Changes the given jobs, or those of a filter, and fails unless all of them have changed.
+ * The fields by which the gateway finds a job.
+ * @param {import('./job.js').Job} job
+ */
+export const referenceOf = ({ queue, topic, topicNumber, partition, offset, state, id, nextRetry }) =>
+  ({ queue, topic, topicNumber, partition, offset, state, id, nextRetry });
+
+/**
+ * Changes the given jobs, or those of a filter, and returns the last line of the response.
  * @param {Action} action
  * @param {{ jobs?: object[], filter?: Filter }} selection
- * @param {number} total the number of selected jobs
  * @param {(changed: number) => void} [showProgress]
  */
-export async function changeJobs(action, { jobs, filter = {} }, total, showProgress) {
+async function changeJobs(action, { jobs, filter = {} }, showProgress) {
   /** @type {Line} */
   let last = { changed: 0, isLast: false };
   await postLines(`/live/jobs/${action}${query(filter)}`, { jobs }, line => {
     last = line;
     showProgress?.(last.changed);
   });
-  last.warnings?.forEach(warning => toast(warning, 'warning'));
-  if (last.changed < total || last.error) {
-    const reason = last.error ?? (last.isLast ? 'the others changed after they were counted' : 'the connection was lost');
-    throw new Error(`${pastOf[action]} ${count(last.changed)} of ${plural(total, 'job')}; ${reason}`);
+  jobChanges.dispatchEvent(new Event('change'));
+  return last;
+}
+
+/**
+ * Changes jobs that the page shows, and asks before it cancels them. Returns false if the user declines.
+ * @param {HTMLElement} pressed
+ * @param {Action} action
+ * @param {import('./job.js').Job[]} jobs
+ * @param {() => Promise<string>} [describeRest] says how many jobs of the list remain
+ */
+export async function changeShown(pressed, action, jobs, describeRest) {
+  const name = jobs.length === 1 ? jobs[0].name : undefined;
+  const title = `Cancel ${name ? `job ${name}` : plural(jobs.length, 'job')}?`;
+  if (action === 'cancel' && !await confirm({ title, text: `A running job is stopped. ${effects.cancel}`, action: 'Cancel jobs', dismiss: 'Keep' })) {
+    return false;
   }
+
+  await perform(
+    pressed,
+    async () => ({ ...await changeJobs(action, { jobs: jobs.map(referenceOf) }), rest: await describeRest?.() ?? '' }),
+    result => jobsChanged(action, result, jobs.length, name) + result.rest);
+  return true;
 }
 
 /**
@@ -63,7 +89,7 @@ export async function changeCounted(pressed, action, filter, total, subject) {
   };
   show(0);
   document.getElementById('toasts')?.append(status);
-  await perform(pressed, () => changeJobs(action, { filter }, total, show), () => `${pastOf[action]} ${plural(total, 'job')}`);
+  await perform(pressed, () => changeJobs(action, { filter }, show), result => jobsChanged(action, result, total));
   status.remove();
 }
 

@@ -5,9 +5,10 @@ import { describeRefresh, get, query } from '../core/api.js';
 import { commandButton } from '../core/commands.js';
 import { button } from '../core/controls.js';
 import { h, keyed, setClass, setHidden, setText } from '../core/dom.js';
-import { count, moment, plural } from '../core/format.js';
+import { count, plural, toSecond } from '../core/format.js';
 import { panel } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
+import { guard } from '../core/rights.js';
 import { causeCommands } from '../groups/commands.js';
 import { changeCounted } from './actions.js';
 import { jobAddress } from './states.js';
@@ -21,11 +22,7 @@ import { jobAddress } from './states.js';
 /** @type {Counted} */
 const none = { causes: [], causeCount: 0, count: 0, asOf: 0, run: null };
 
-/** @param {string} time */
-const toSecond = time => moment(time).replace(/\.\d+$/, '');
-
-/** @param {() => void} changed called after jobs were cancelled or retried */
-export function causesPanel(changed) {
+export function causesPanel() {
   /** @type {Record<string, string>} */
   let filter = {};
   let counted = none;
@@ -58,7 +55,7 @@ export function causesPanel(changed) {
       ? `${plural(rest, 'more job has', 'more jobs have')} other causes. Narrow the list with the field Error.` : counted.warning);
 
     // Above the jobs of one cause, "all" would be taken for those.
-    forAll.forEach(each => setHidden(each, current !== ''));
+    forAll.forEach(each => setHidden(guard(each, `Read:Group:${filter.queue ?? ''}`), current !== ''));
     setHidden(frame.element, causes.length === 0);
   }
 
@@ -70,8 +67,8 @@ export function causesPanel(changed) {
     const element = h('li', {}, h('div', {}, jobs, share),
       h('div', {}, text, h('p', { class: 'hint' }, facts, example)),
       h('div', { class: 'cause-actions' },
-        button('Retry', 'plain', pressed => act(pressed, 'retry', cause), cause.text),
-        button('Cancel', 'danger', pressed => act(pressed, 'cancel', cause), cause.text)));
+        guard(button('Retry', 'plain', pressed => act(pressed, 'retry', cause), cause.text), `Read:Group:${cause.queue}`),
+        guard(button('Cancel', 'danger', pressed => act(pressed, 'cancel', cause), cause.text), `Read:Group:${cause.queue}`)));
     return {
       element,
 
@@ -102,7 +99,6 @@ export function causesPanel(changed) {
     await changeCounted(
       pressed, action, { ...filter, queue: cause?.queue ?? filter.queue, run: counted.run, cause: cause?.id, asOf }, total,
       cause?.text ?? (counted.causeCount === 1 ? counted.causes[0].text : `The jobs of all ${count(counted.causeCount)} causes`));
-    changed();
   }
 
   return {

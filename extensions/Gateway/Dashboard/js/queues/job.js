@@ -1,13 +1,16 @@
 // One job: its row in the list, and its details.
 
 import { addressOf } from '../core/address.js';
-import { describeRefresh, post } from '../core/api.js';
+import { describeRefresh, get, path, post, query } from '../core/api.js';
 import { copyText } from '../core/commands.js';
 import { button } from '../core/controls.js';
 import { openDialog } from '../core/dialog.js';
 import { h, keyed, setAvailable, setClass, setHidden, setText } from '../core/dom.js';
 import { duration, moment, ms, relative } from '../core/format.js';
 import { Poll } from '../core/poll.js';
+import { guard } from '../core/rights.js';
+import { placeOf } from '../messages/identity.js';
+import { changeShown, referenceOf } from './actions.js';
 import { outputBlock } from './output.js';
 import { describeRun, jobAddress, runAddress, tones } from './states.js';
 
@@ -20,7 +23,6 @@ import { describeRun, jobAddress, runAddress, tones } from './states.js';
  *   parent?: string, waitsFor?: string, rateLimitedUntil?: string, followUpLevel?: number,
  *   run?: import('./states.js').RunSummary, canRetry: boolean, canCancel: boolean }} Job
  * @typedef {{ job: Job }} JobView The node's job, beside the values that the gateway adds.
- * @typedef {(pressed: HTMLElement, action: 'retry' | 'cancel', jobs: Job[]) => unknown} Act
  */
 
 export const jobTitles = ['Job', 'State', 'Time', 'Payload', 'Last error or progress', 'Attempts', 'Next retry', 'Key', 'Worker', 'Queue'];
@@ -34,12 +36,12 @@ export const jobOf = ({ job, ...additions }) => ({ ...job, ...additions });
 /**
  * @param {Job} job
  * @param {(jobs: Job[], isSelected: boolean) => void} choose
- * @param {Act} act
+ * @param {(job: Job) => void} showJob
  */
-export function jobRow(job, choose, act) {
+export function jobRow(job, choose, showJob) {
   const box = h('input', { type: 'checkbox', 'aria-label': `Select ${job.name}`, on: { change: () => choose([job], box.checked) } });
   const state = h('span');
-  const open = () => showDetails(job, act);
+  const open = () => showJob(job);
   const name = button('', 'row-open', open);
   const cells = [
     h('td'),
@@ -65,38 +67,58 @@ export function jobRow(job, choose, act) {
         job.time && moment(job.time), job.preview,
         job.waitsFor ? `waits for run ${job.waitsFor}` : job.progress ?? job.errorSummary ?? (job.rateLimitedUntil && 'waits for the rate limit'),
         job.attempts || null, job.nextRetry && relative(job.nextRetry), job.key, job.workerName, job.queue,
-      ].forEach((value, i) => setText(cells[i], value));
+      ].forEach((value, i) => {
+        setText(cells[i], value);
+        cells[i].title = cells[i].textContent;
+      });
     },
   };
 }
 
 /**
  * The dialog reads its job itself, because a job that changes its state can leave the list.
- * @param {Job} job
- * @param {Act} act
+ * @param {string} queue
+ * @param {string} name
+ * @param {{ known?: Job, live: import('../core/live.js').Live, closed: () => void }} options `closed` can be called more than once
  */
-export function showDetails(job, act) {
-  const close = () => dialog.close();
+export function showDetails(queue, name, { known: job, live, closed }) {
+  // The event `close` is asynchronous, so it can arrive after the user's next action.
+  const close = () => {
+    dialog.close();
+    closed();
+  };
 
   /** @param {'retry' | 'cancel'} action */
   const run = action => (/** @type {HTMLElement} */ pressed) => {
     close();
-    act(pressed, action, [job]);
+    changeShown(pressed, action, job ? [job] : []);
   };
-  const retry = button('Retry now', 'plain', run('retry'));
-  const cancel = button('Cancel job', 'danger', run('cancel'));
-  const [runLink, messageLink] = ['Open run', 'Open message'].map(text => h('a', { class: 'button', text, on: { click: close } }));
-  const copy = button('Copy link', 'plain', () => copyText(new URL(jobAddress(job.queue, job.name), location.href).href));
-  const staleness = h('p', { class: 'bad', role: 'status' });
+  const retry = guard(button('Retry now', 'plain', run('retry')), `Read:Group:${queue}`);
+  const cancel = guard(button('Cancel job', 'danger', run('cancel')), `Read:Group:${queue}`);
+  const [runLink, messageLink] = ['Open run', 'Open message'].map(text => h('a', { class: 'button', text, hidden: true, on: { click: close } }));
+  const copy = button('Copy link', 'plain', () => copyText(new URL(jobAddress(queue, name), location.href).href));
+  const staleness = h('p', { class: 'hint', role: 'status', text: 'Loading …' });
   const facts = h('dl', { class: 'detail' });
   const [payload, error] = [textBlock(), textBlock()];
-  const output = outputBlock();
+  const output = outputBlock(live, () => poll.start());
+  const poll = new Poll(signal => read(queue, name, job, signal), show, failure => {
+    setText(staleness, job ? describeRefresh(failure) : failure.message);
+    setClass(staleness, 'bad');
+    setHidden(staleness, false);
+  });
+
+  /** @type {HTMLDialogElement} */
+  const dialog = openDialog(`Job ${name}`, [staleness, facts], [copy, runLink, messageLink, retry, cancel, button('Close', 'plain', close)]);
 
   /** @param {Job} now */
   function show(now) {
     job = now;
     const { topic, partition, offset } = job;
     const runId = job.run?.id ?? job.waitsFor ?? job.parent;
+    if (!facts.nextSibling) {
+      facts.after(...(job.state === 'running' ? [output, payload, error] : [payload, error, output]).map(each => each.element));
+    }
+
     setHidden(staleness, true);
     keyed(facts, factsOf(job), (/** @type {Fact} */ { key }) => key, (/** @type {Fact} */ { tag }) => ({ element: h(tag) }),
       (/** @type {{ element: Element }} */ { element }, /** @type {Fact} */ { text }) => setText(element, text));
@@ -106,34 +128,45 @@ export function showDetails(job, act) {
     setAvailable(retry, job.canRetry);
     setAvailable(cancel, job.canCancel);
     setHidden(runLink, !runId);
+    setHidden(messageLink, false);
     runLink.href = runAddress(runId ?? '');
-    messageLink.href = addressOf('messages', [topic], { offset, partition, open: `${partition}@${offset}` });
+    messageLink.href = addressOf('messages', [topic], { offset, partition, open: placeOf(job) });
   }
 
-  const poll = new Poll(signal => post('/live/job', referenceOf(job), signal), view => show(jobOf(view)), failure => {
-    setText(staleness, describeRefresh(failure));
-    setHidden(staleness, false);
-  });
-  show(job);
-  const blocks = job.state === 'running' ? [output, payload, error] : [payload, error, output];
-
-  /** @type {HTMLDialogElement} */
-  const dialog = openDialog(`Job ${job.name}`, [staleness, facts, ...blocks.map(each => each.element)],
-    [copy, runLink, messageLink, retry, cancel, button('Close', 'plain', close)]);
   dialog.classList.add('wide-dialog');
+  dialog.addEventListener('cancel', closed);
   dialog.addEventListener('close', () => {
     poll.stop();
     output.close();
+    closed();
   });
-  poll.startLater();
+  if (job) {
+    show(job);
+    poll.startLater();
+  } else {
+    [retry, cancel].forEach(each => setAvailable(each, false));
+    poll.start();
+  }
+
+  return { close };
 }
 
 /**
- * The fields by which the gateway finds a job.
- * @param {Job} job
+ * Finds a job by its name once, and then by its position.
+ * @param {string} queue
+ * @param {string} name
+ * @param {Job | undefined} known
+ * @param {AbortSignal} signal
  */
-export const referenceOf = ({ queue, topic, topicNumber, partition, offset, state, id, nextRetry }) =>
-  ({ queue, topic, topicNumber, partition, offset, state, id, nextRetry });
+async function read(queue, name, known, signal) {
+  const view = known ? await post('/live/job', referenceOf(known), signal)
+    : (await get(path`/live/groups/${queue}/jobs` + query({ id: name }), signal)).jobs[0];
+  if (!view) {
+    throw new Error(`The queue ${queue} has no job ${name}.`);
+  }
+
+  return jobOf(view);
+}
 
 /**
  * @typedef {{ key: string, tag: string, text: unknown }} Fact a term or its value

@@ -1,20 +1,20 @@
 // The jobs of a queue or a run, one page at a time. The address holds the view: #queues/render?state=retrying&key=a.
-// #queues/render?job=NAME opens one job.
 
 import { note } from '../core/address.js';
 import { describeRefresh, get, path, query } from '../core/api.js';
 import { commandButton } from '../core/commands.js';
 import { button } from '../core/controls.js';
-import { confirm, perform } from '../core/dialog.js';
 import { h, keyed, setAvailable, setClass, setHidden, setText, setValue } from '../core/dom.js';
 import { count, plural } from '../core/format.js';
 import { field, panel, scrollBox, select, tableHead } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
+import { guard, may } from '../core/rights.js';
 import { jobCommands } from '../groups/commands.js';
 import { apiTime, localTime } from '../messages/view.js';
-import { changeJobs, pastOf } from './actions.js';
+import { changeShown, jobChanges } from './actions.js';
 import { causesPanel } from './causes.js';
-import { jobOf, jobRow, jobTitles, referenceOf, showDetails } from './job.js';
+import { jobOf, jobRow, jobTitles } from './job.js';
+import { showJob } from './opened.js';
 
 /**
  * @typedef {import('./job.js').Job} Job
@@ -38,7 +38,6 @@ const viewOf = parameters => Object.fromEntries(['state', 'key', 'id', 'run', 's
  */
 export function jobsPanel(changed, { showRun, isSearch = false } = {}) {
   let queue = '';
-  let opensJob = false;
   let view = viewOf(new URLSearchParams());
 
   /** @type {JobPage} */
@@ -51,7 +50,7 @@ export function jobsPanel(changed, { showRun, isSearch = false } = {}) {
     state: state.value, key: key.value, id: id.value, run: run.value, since: apiTime(since.value), until: apiTime(until.value),
     error: error.value, after: '',
   });
-  const state = select([['', 'unfinished'], ...states.map(each => [each, each])], { on: { change: filter } });
+  const state = select([['', 'unfinished'], ...[...showRun ? ['unfinished'] : [], ...states].map(each => [each, each])], { on: { change: filter } });
   const [key, id, run, error] = [0, 1, 2, 3].map(() => h('input', { type: 'search', autocomplete: 'off', on: { change: filter } }));
   const [since, until] = [0, 1].map(() => h('input', { type: 'datetime-local', step: '1', on: { change: filter } }));
   const retry = button('Retry now', 'plain', () => act(retry, 'retry', targets('retry')));
@@ -71,9 +70,10 @@ export function jobsPanel(changed, { showRun, isSearch = false } = {}) {
   const frame = panel({ title: 'Jobs', className: 'job-panel', tools, fold: 'Options' },
     isSearch ? null : h('div', { class: 'filter foldable' }, field('State', state), ...searches, anyCause),
     table, h('div', { class: 'pages' }, first, next, status));
-  const poll = new Poll(signal => read(queue, view, signal), take, failure => say('bad', describeRefresh(failure)), undefined,
+  const poll = new Poll(signal => read(queue, view, signal), show, failure => say('bad', describeRefresh(failure)), undefined,
     { isCostly: isSearch });
-  const causes = causesPanel(refresh);
+  const causes = causesPanel();
+  jobChanges.addEventListener('change', refresh);
   frame.ready();
   setHidden(frame.element, true);
 
@@ -88,7 +88,7 @@ export function jobsPanel(changed, { showRun, isSearch = false } = {}) {
 
   /** @param {import('./actions.js').Action} action */
   function targets(action) {
-    return page.jobs.filter(job => selected.has(keyOf(job)) && (action === 'retry' ? job.canRetry : job.canCancel));
+    return page.jobs.filter(job => selected.has(keyOf(job)) && may(`Read:Group:${job.queue}`) && (action === 'retry' ? job.canRetry : job.canCancel));
   }
 
   /**
@@ -101,16 +101,6 @@ export function jobsPanel(changed, { showRun, isSearch = false } = {}) {
   }
 
   /** @param {JobPage} loaded */
-  function take(loaded) {
-    show(loaded);
-    if (opensJob && page.jobs.length > 0) {
-      showDetails(page.jobs[0], act);
-    }
-
-    opensJob = false;
-  }
-
-  /** @param {JobPage} loaded */
   function show(loaded) {
     page = loaded;
     if (page.run) {
@@ -118,7 +108,7 @@ export function jobsPanel(changed, { showRun, isSearch = false } = {}) {
     }
 
     const chosen = page.jobs.filter(job => selected.has(keyOf(job))).length;
-    keyed(rows, page.jobs, keyOf, (/** @type {Job} */ job) => jobRow(job, choose, act),
+    keyed(rows, page.jobs, keyOf, (/** @type {Job} */ job) => jobRow(job, choose, showJob),
       (/** @type {ReturnType<typeof jobRow>} */ row, /** @type {Job} */ job) => row.show(job, selected.has(keyOf(job))));
     all.checked = chosen > 0 && chosen === page.jobs.length;
     all.indeterminate = chosen > 0 && !all.checked;
@@ -142,14 +132,8 @@ export function jobsPanel(changed, { showRun, isSearch = false } = {}) {
   async function act(pressed, action, jobs) {
     const [target, shown] = [queue, view];
     const isPartial = jobs.length > 1 && Boolean(page.next || view.after);
-    const what = jobs.length === 1 ? `job ${jobs[0].name}` : plural(jobs.length, 'job');
-    const question = { title: `Cancel ${what}?`, text: 'A running job is stopped. A cancelled job cannot be retried.', action: 'Cancel jobs', dismiss: 'Keep' };
-    if (action === 'retry' || await confirm(question)) {
-      await perform(pressed, () =>
-        changeJobs(action, { jobs: jobs.map(referenceOf) }, jobs.length).then(() => isPartial ? describeRest(target, shown) : ''),
-        (/** @type {string} */ rest) => `${pastOf[action]} ${what}${rest}`);
+    if (await changeShown(pressed, action, jobs, isPartial ? () => describeRest(target, shown) : undefined)) {
       choose(jobs, false);
-      refresh();
     }
   }
 
@@ -169,21 +153,13 @@ export function jobsPanel(changed, { showRun, isSearch = false } = {}) {
      * @param {URLSearchParams} parameters
      */
     open(name, parameters) {
-      const job = parameters.get('job');
-      if (job) {
-        // The list of this one job stays when its dialog is closed.
-        opensJob = true;
-        poll.stop();
-        note({ job: '', id: job });
-        return;
-      }
-
       const wanted = viewOf(parameters);
       if (poll.isRunning && name === queue && query(wanted) === query(view)) {
         return;
       }
 
       [queue, view] = [name, wanted];
+      [retry, cancel].forEach(each => guard(each, `Read:Group:${queue}`));
       setValue(state, view.state);
       setValue(key, view.key);
       setValue(id, view.id);
@@ -203,7 +179,6 @@ export function jobsPanel(changed, { showRun, isSearch = false } = {}) {
       }
     },
     close() {
-      opensJob = false;
       poll.stop();
       causes.close();
       setHidden(frame.element, true);

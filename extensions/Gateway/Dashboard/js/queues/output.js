@@ -1,92 +1,82 @@
 // The output of an open job: its lines as it prints them, and its record after it has ended.
 
-import { get, path, post, query } from '../core/api.js';
+import { post } from '../core/api.js';
 import { h, setHidden, setText } from '../core/dom.js';
 import { Poll } from '../core/poll.js';
+import { referenceOf } from './actions.js';
 
 /**
  * @typedef {import('./job.js').Job} Job
- * @typedef {{ kind: 'output' | 'gap' | 'notice', attempt: number, text: string }} Line
+ * @typedef {{ kind: 'output' | 'gap' | 'notice', text: string }} Line
  */
 
 const linesMax = 10_000;
 const charsMax = 1_000_000;
-const waitMs = 5_000;
-const pauseMs = 200;
 const unfinished = ['waiting', 'running', 'cancelling', 'retrying', 'postponed'];
 
-export function outputBlock() {
+/**
+ * @param {import('../core/live.js').Live} live
+ * @param {() => void} ended called after the last line of a followed job
+ */
+export function outputBlock(live, ended) {
   const status = h('p', { class: 'bad', role: 'status' });
-  const content = h('pre', { class: 'payload-whole job-output', role: 'region', tabindex: '0', 'aria-label': 'Output' });
+  const [content, stored] = ['Output', 'Stored record'].map(label =>
+    h('pre', { class: 'payload-whole job-output', role: 'region', tabindex: '0', 'aria-label': label }));
   const heading = h('h3', { text: 'Output' });
-  const text = h('div', { class: 'job-text' }, heading, content);
+  const record = h('details', { hidden: true }, h('summary', { text: 'Stored record' }), stored);
+  const text = h('div', { class: 'job-text', hidden: true }, heading, content, record);
 
   /** @type {Job} */
   let job;
 
-  /** @type {string | null} */
-  let after = null;
+  /** @type {(() => void) | null} */
+  let unfollow = null;
   let chars = 0;
 
-  /** The attempt of the latest line. */
-  let attempt = 0;
+  /** The outcome whose record was requested. */
+  let outcome = '';
+  const poll = new Poll(
+    signal => post('/live/job-output', { ...referenceOf(job), lastAttempt: job.lastAttempt }, signal),
+    showRecord,
+    failure => setText(status, `Cannot read the output: ${failure.message}`));
 
-  /** The outcome whose output is complete, if any. */
-  let shown = '';
-  const poll = new Poll(read, draw, failure => setText(status, `Cannot read the output: ${failure.message}`), pauseMs);
-  setHidden(text, true);
+  function follow() {
+    close();
+    content.replaceChildren();
+    [chars, outcome] = [0, ''];
+    setText(heading, 'Output');
+    setHidden(record, true);
+    const command = () => {
+      append(chars > 0 ? [{ kind: 'gap', text: 'the connection was lost, so lines may be missing or repeated' }] : []);
+      return { job: referenceOf(job) };
+    };
+    unfollow = live.follow('job', command, (/** @type {{ detail?: string, lines?: Line[], isLast?: boolean }} */ { detail, lines = [], isLast }) => {
+      setText(status, detail && `Cannot read the output: ${detail}`);
 
-  /** @param {AbortSignal} signal */
-  async function read(signal) {
-    try {
-      const last = after !== null || unfinished.includes(job.state) ? await readLines(signal) : job;
-      if (last) {
-        await readRecord(last, signal);
-        shown = outcomeOf(last);
-        poll.stop();
-        draw();
+      // A hidden tab draws no frames, so the lines are added here.
+      append(lines);
+      if (isLast) {
+        close();
+        ended();
       }
-    } catch (error) {
-      await new Promise(resolve => { setTimeout(resolve, 1_000); });
-      throw error;
-    }
+    });
   }
 
   /**
-   * @param {AbortSignal} signal
-   * @returns {Promise<Job | null>} the job if no more lines follow
+   * A record can lack standard error and the middle of a long output, so it never replaces lines that were followed.
+   * @param {{ text: string | null, truncated: boolean }} output
    */
-  async function readLines(signal) {
-    const { topic, topicNumber, partition, offset } = job;
-    const page = await get(path`/v1/groups/${job.queue}/jobs/lines` + query({ topic, topicNumber, partition, offset, after, waitMs }), signal);
-    signal.throwIfAborted();
-
-    // A hidden tab draws no frames, so the lines are added here.
-    append(page.lines);
-    after = page.next;
-    job = after === null ? { ...job, ...page.job } : job;
-    return after === null ? job : null;
-  }
-
-  /**
-   * @param {Job} last
-   * @param {AbortSignal} signal
-   */
-  async function readRecord({ queue, topic, topicNumber, partition, offset, state, lastAttempt }, signal) {
-    const record = await post('/live/job-output', { queue, topic, topicNumber, partition, offset, state, lastAttempt }, signal);
-    signal.throwIfAborted();
-
-    // A lost worker leaves no record, and that of an earlier attempt must not replace its lines.
-    if (record.text && (lastAttempt?.number ?? attempt) >= attempt) {
-      content.replaceChildren(record.text);
-      setText(heading, record.truncated ? 'Output (truncated)' : 'Output');
-    }
-
-    setHidden(text, !content.hasChildNodes());
-  }
-
-  function draw() {
+  function showRecord(output) {
+    poll.stop();
     setText(status, '');
+    if (chars > 0) {
+      setText(stored, output.text);
+      setHidden(record, !output.text);
+    } else {
+      setText(content, output.text);
+      setText(heading, output.truncated ? 'Output (truncated)' : 'Output');
+      setHidden(text, !output.text);
+    }
   }
 
   /** @param {Line[]} lines */
@@ -98,7 +88,6 @@ export function outputBlock() {
       content.append(element);
     }
 
-    attempt = lines.at(-1)?.attempt ?? attempt;
     for (let excess = content.childElementCount - linesMax; excess > 0 || chars > charsMax; excess--) {
       chars -= content.firstChild.textContent.length;
       content.firstChild.remove();
@@ -111,8 +100,15 @@ export function outputBlock() {
     }
   }
 
+  function close() {
+    unfollow?.();
+    unfollow = null;
+    poll.stop();
+  }
+
   return {
     element: h('div', {}, status, text),
+    close,
 
     /**
      * Follows the job, and starts again if it was retried after its end.
@@ -120,18 +116,17 @@ export function outputBlock() {
      */
     show(now) {
       job = now;
+      const current = `${job.state} ${job.lastAttempt?.startedAt}`;
+      if (unfollow) {
+        return;
+      }
 
-      // A delayed message gets its position in the queue when it is due.
-      if (!poll.isRunning && shown !== outcomeOf(job) && job.topic !== 'wiber.delayed') {
-        content.replaceChildren();
-        [chars, attempt, after] = [0, 0, null];
-        setText(heading, 'Output');
+      if (unfinished.includes(job.state)) {
+        follow();
+      } else if (outcome !== current) {
+        outcome = current;
         poll.start();
       }
     },
-    close: () => poll.stop(),
   };
 }
-
-/** @param {Job} job */
-const outcomeOf = ({ state, lastAttempt }) => `${unfinished.includes(state) ? 'unfinished' : state} ${lastAttempt?.startedAt}`;

@@ -1,16 +1,28 @@
-// Finds jobs in all queues: #search?text=c1500.
+// Finds jobs in all queues, and queues, schedules, topics, groups and nodes by their names: #search?text=c1500.
 
-import { note } from '../core/address.js';
+import { addressOf, note } from '../core/address.js';
+import { get, query as queryOf } from '../core/api.js';
 import { button } from '../core/controls.js';
 import { h, setValue } from '../core/dom.js';
 import { field, panel } from '../core/panel.js';
+import { Poll } from '../core/poll.js';
 import { jobsPanel } from './jobs.js';
 
-export function searchSection() {
+const namesMax = 30;
+const nameCharsMax = 256;
+
+// Finding a schedule downloads all of them.
+const namesPauseMs = 30_000;
+
+/** @param {any} app */
+export function searchSection(app) {
   const text = /** @type {HTMLInputElement} */ (h(
     'input', { type: 'search', autocomplete: 'off', data: { key: 'filter' }, on: { change: find } }));
-  const frame = panel({ title: 'Find a job in any queue', className: 'job-search' },
-    h('div', { class: 'filter' }, field('A part of its id, its key or its error', text), button('Search', 'primary', find)));
+  const names = h('p', { class: 'panel-tools found-names' });
+  const frame = panel({ title: 'Search', hint: 'Find a job in any queue, or a queue, schedule, topic, group or node', className: 'job-search' },
+    h('div', { class: 'filter' }, field('A name, or a part of a job’s id, key or error', text), button('Search', 'primary', find)), names);
+  let wanted = '';
+  const poll = new Poll(signal => findNames(app, wanted, signal), links => names.replaceChildren(...links), () => {}, namesPauseMs);
   const jobs = jobsPanel(() => {}, { isSearch: true });
   frame.ready();
 
@@ -23,14 +35,53 @@ export function searchSection() {
 
     /** @param {import('../core/address.js').Address} address */
     open({ query }) {
-      setValue(text, query.get('text') ?? '');
-      if (text.value) {
+      if (wanted !== (query.get('text') ?? '') || !poll.isRunning) {
+        wanted = query.get('text') ?? '';
+        setValue(text, wanted);
+        names.replaceChildren();
+        poll.start();
+      }
+
+      if (wanted) {
         jobs.open('', query);
       } else {
         jobs.close();
         text.focus();
       }
     },
-    hide: jobs.close,
+    hide() {
+      poll.stop();
+      jobs.close();
+    },
   };
+}
+
+/**
+ * @param {any} app
+ * @param {string} text
+ * @param {AbortSignal} signal
+ * @returns {Promise<Element[]>} links, the shortest names first
+ */
+async function findNames(app, text, signal) {
+  if (text === '' || text.length > nameCharsMax) {
+    return [];
+  }
+
+  const routes = [`/cluster/groups${queryOf({ contains: text })}`, '/v1/schedules', `/cluster/topics${queryOf({ contains: text })}`];
+
+  /** @type {Record<string, any[]>[]} */
+  const [{ groups }, { schedules }, { topics }] = await Promise.all(routes.map(route => get(route, signal)));
+
+  /** @type {string[][]} */
+  const all = [
+    ...groups.map(({ group, jobs }) => jobs ? ['queue', group, addressOf('queues', [group])] : ['group', group, addressOf('groups', [group])]),
+    ...schedules.map(({ name }) => ['schedule', name, addressOf('schedules', [], { filter: name })]),
+    ...topics.filter(({ queue }) => !queue).map(({ topic }) => ['topic', topic, addressOf('topics', [topic])]),
+    ...(app.state?.nodes ?? []).map((/** @type {{ id: string }} */ { id }) => ['node', id, addressOf('cluster', [id])]),
+  ];
+  const found = all.filter(([, name]) => name.toLowerCase().includes(text.toLowerCase())).sort((a, b) => a[1].length - b[1].length);
+  return [
+    ...found.slice(0, namesMax).map(([kind, name, href]) => h('a', { href, text: `${kind} ${name}` })),
+    ...found.length > namesMax ? [h('span', { class: 'hint', text: 'More names match; type more of yours.' })] : [],
+  ];
 }

@@ -2,7 +2,7 @@
 
 import { get } from '../core/api.js';
 import { setHidden, setText } from '../core/dom.js';
-import { count } from '../core/format.js';
+import { count, toSecond } from '../core/format.js';
 import { panel } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
 import { sortedTable } from '../core/table.js';
@@ -10,16 +10,15 @@ import { tiles } from '../core/tiles.js';
 import { jobsPanel } from '../queues/jobs.js';
 import { countTone, runAddress, runDuration, titleOf, tones } from '../queues/states.js';
 import { jobsAddress } from './runs.js';
-import { timeInZone } from './zone.js';
 
-/** @typedef {import('./runs.js').Run & { zone: string }} Run */
+/** @typedef {import('./runs.js').Run} Run */
 
 /** @type {('unfinished' | 'dead' | 'cancelled' | 'done')[]} */
 const counted = ['unfinished', 'dead', 'cancelled', 'done'];
 
 /** @type {import('../core/table.js').Column<Run>[]} */
 const columns = [
-  { title: 'Started', value: each => each.time, text: each => timeInZone(each.time, each.zone), note: each => each.zone, className: 'time' },
+  { title: 'Started', value: each => each.time, text: each => toSecond(each.time), className: 'time' },
   { title: 'Run', value: each => each.id, href: jobsAddress, className: 'name' },
   { title: 'State', value: each => each.state, tone: each => tones[each.state] ?? '', className: 'status' },
   {
@@ -59,7 +58,7 @@ export function runDetail() {
         label: titleOf(state),
         value: count(run[state]),
         tone: countTone(state, run[state]),
-        href: state === 'unfinished' ? href : `${href}?state=${state}`,
+        href: `${href}?state=${state}`,
       })),
     ]);
   }
@@ -68,7 +67,7 @@ export function runDetail() {
   function showHistory({ schedules }) {
     const schedule = schedules.find(each => each.name === id.split('@')[0]);
     const recent = schedule?.recentRuns?.filter(run => run.queue) ?? [];
-    runs.update(recent.map(run => ({ ...run, zone: schedule?.ianaTimeZone ?? schedule?.timeZone })));
+    runs.update(recent);
     setHidden(history.element, recent.length === 0);
   }
 

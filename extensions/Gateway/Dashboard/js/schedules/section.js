@@ -1,22 +1,23 @@
 // The schedules with their next and last runs.
 
 import { addressOf } from '../core/address.js';
-import { path, post } from '../core/api.js';
+import { newId, path, post } from '../core/api.js';
 import { commandButton, curl } from '../core/commands.js';
 import { button } from '../core/controls.js';
 import { confirm, perform } from '../core/dialog.js';
 import { h, setAvailable } from '../core/dom.js';
-import { plural, relative } from '../core/format.js';
+import { plural, relative, toSecond } from '../core/format.js';
 import { listAndDetail } from '../core/place.js';
 import { polledList } from '../core/polledlist.js';
 import { problemsOf, toneOf } from '../core/problems.js';
+import { scheduleChanged, scheduleRun } from '../core/results.js';
+import { guard, scheduleRight } from '../core/rights.js';
 import { powerShell, sh } from '../core/shell.js';
 import { runDetail } from './detail.js';
 import { recentRuns } from './runs.js';
-import { timeInZone } from './zone.js';
 
 /**
- * @typedef {{ name: string, cron: string, timeZone: string, ianaTimeZone?: string, topic: string, queue: string | null, paused: boolean,
+ * @typedef {{ name: string, cron: string, timeZone: string, owner?: string | null, topic: string, queue: string | null, paused: boolean,
  *   nextRun: string | null, lastRun: string | null, error: string | null, skipped?: number,
  *   recentRuns?: import('./runs.js').Run[] }} Schedule
  */
@@ -35,7 +36,7 @@ export function schedulesSection() {
   ];
   const list = polledList({
     title: 'Schedules',
-    hint: 'Times are in each schedule’s time zone',
+    hint: 'A cron expression is in its schedule’s time zone; the times of runs are in yours',
     empty: 'No schedules yet. Create one: wiber schedule create NAME "0 2 * * *" TOPIC TEXT.',
     route: '/v1/schedules',
     source: '/live/schedules',
@@ -78,7 +79,7 @@ function runColumn(title, run) {
   return {
     title,
     value: each => each[run] ?? '',
-    text: ({ [run]: time, ianaTimeZone, timeZone }) => time ? timeInZone(time, ianaTimeZone ?? timeZone) : '–',
+    text: each => toSecond(each[run]),
     note: ({ [run]: time }) => time && relative(time),
     className: 'time',
   };
@@ -92,29 +93,26 @@ function actions({ name, queue, topic }, changed) {
   /**
    * @param {HTMLElement} pressed
    * @param {string} action
-   * @param {string} done
-   * @param {string} [query]
+   * @param {(result: any) => string} describe
    */
-  const send = (pressed, action, done, query = '') =>
-    perform(pressed, () => post(path`/v1/schedules/${name}/${action}` + query),
-      (/** @type {{ overlaps?: string }} */ { overlaps }) =>
-        `${done} ${name}${overlaps ? `; this run overlaps the unfinished run ${overlaps}` : ''}`).then(changed);
+  const send = (pressed, action, describe) => perform(pressed, () => post(path`/v1/schedules/${name}/` + action), describe).then(changed);
   const run = button('Run now', 'plain', async pressed => {
     const text = `${queue ? `A job starts in queue ${queue}` : `Its message is published to ${topic}`}. The next run does not change.`;
     if (await confirm({ title: `Run ${name} now?`, text, action: 'Run now', isDanger: false, tools: [commandButton(() => commands(name))] })) {
       // The id deduplicates a request that the gateway resends after a failover.
-      await send(pressed, 'run', 'ran', `?id=${crypto.getRandomValues(new Uint32Array(2)).join('-')}`);
+      await send(pressed, `run?id=${newId()}`, scheduleRun);
     }
   }, name);
-  const pause = button('Pause', 'plain', pressed => send(pressed, 'pause', 'paused'), name);
-  const resume = button('Resume', 'plain', pressed => send(pressed, 'resume', 'resumed'), name);
+  const pause = button('Pause', 'plain', pressed => send(pressed, 'pause', scheduleChanged), name);
+  const resume = button('Resume', 'plain', pressed => send(pressed, 'resume', scheduleChanged), name);
   return {
     element: h('div', {}, run, pause, resume),
 
     /** @param {Schedule} now */
-    show({ paused }) {
-      setAvailable(pause, !paused);
-      setAvailable(resume, paused);
+    show(now) {
+      [run, pause, resume].forEach(each => guard(each, scheduleRight(now)));
+      setAvailable(pause, !now.paused);
+      setAvailable(resume, now.paused);
     },
   };
 }

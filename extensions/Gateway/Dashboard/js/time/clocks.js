@@ -2,13 +2,18 @@
 
 import { path, post } from '../core/api.js';
 import { commandButton, curl } from '../core/commands.js';
-import { h, keyed, setText } from '../core/dom.js';
-import { perform, toast } from '../core/dialog.js';
+import { h, keyed, setAvailable, setText } from '../core/dom.js';
+import { perform } from '../core/dialog.js';
 import { count, moment, signedUs, us } from '../core/format.js';
 import { panel, scrollBox, showFeed, tableHead } from '../core/panel.js';
+import { clocksMeasured, nodeChanged } from '../core/results.js';
+
+const measure = id => post(path`/cluster/node/${id}/sync-time`);
 
 export function clocksPanel(app) {
-  const all = h('button', { type: 'button', class: 'primary admin', text: 'Measure now', on: { click: () => syncAll() } });
+  const all = h('button', { type: 'button', class: 'primary admin', text: 'Measure now', on: {
+    click: () => perform(all, () => Promise.all(ids.map(measure)), clocksMeasured),
+  } });
   const rows = h('tbody');
   const peers = h('tbody');
   const table = (caption, heads, body) => scrollBox(caption, h('table', {},
@@ -17,8 +22,10 @@ export function clocksPanel(app) {
     table('Nodes', ['Node', 'State', 'Wall clock offset', 'Bound', 'Drift', 'Round trip', 'Last measured', ''], rows),
     table('Peer measurements', ['Node', 'Peer', 'Clock offset', 'Round trip', 'Drift', 'Last round'], peers));
   let ids = [];
+  setAvailable(all, false);
   showFeed(app.live, 'time', frame, ({ nodes, wallAheadUs }) => {
     ids = nodes.map(node => node.node);
+    setAvailable(all, ids.length > 0);
     if (nodes.length === 0) {
       frame.say('empty', 'No node is responding.');
       return;
@@ -29,14 +36,6 @@ export function clocksPanel(app) {
     const pairs = nodes.flatMap(node => node.peers.map(peer => ({ from: node.node, peer })));
     keyed(peers, pairs, pair => `${pair.from}/${pair.peer.node}`, makePair, showPair);
   });
-
-  async function syncAll() {
-    all.disabled = true;
-    const answers = await Promise.allSettled(ids.map(id => post(path`/cluster/node/${id}/sync-time`)));
-    all.disabled = false;
-    const failed = answers.find(each => each.status === 'rejected');
-    toast(failed ? failed.reason.message : `${ids.join(', ')} measured all clocks`, failed ? 'failed' : 'done');
-  }
 
   return frame;
 }
@@ -60,14 +59,15 @@ function cells(names) {
 function makeRow(node) {
   const parts = cells(['state', 'offset', 'bound', 'drift', 'delay', 'last']);
   const sync = h('button', { type: 'button', class: 'plain admin', text: 'Measure', 'aria-label': `Measure clocks from ${node.node}`, on: {
-    click: () => perform(sync, () => post(path`/cluster/node/${node.node}/sync-time`), answer => `${answer.node}: ${answer.action}`),
+    click: () => perform(sync, () => measure(node.node), nodeChanged),
   } });
   parts.element = h('tr', {}, h('th', { scope: 'row', text: node.node }), ...Object.values(parts), h('td', {}, sync));
   return parts;
 }
 
 function showRow(row, node, wallAheadUs) {
-  setText(row.state, node.source && node.source !== node.node ? `${node.state} ${node.source}` : node.state);
+  const state = node.source && node.source !== node.node ? `${node.state} ${node.source}` : node.state;
+  setText(row.state, node.inBound === false ? `${state}, skewed` : state);
   row.state.className = node.state === 'unsynchronized' || node.inBound === false ? 'bad' : node.state === 'holdover' ? 'fair' : 'good';
   setText(row.offset, signedUs(wallAheadUs));
   setText(row.bound, node.boundUs === null ? 'none' : node.state === 'leading' ? 'reference' : `± ${us(node.boundUs)}`);

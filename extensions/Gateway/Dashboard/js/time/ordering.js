@@ -1,11 +1,12 @@
 // Reads in the order of timestamps: what the nodes hold back for them, letting it go, and such a read to look at.
 
 import { path, post, query } from '../core/api.js';
-import { h, isAvailable, keyed, setAvailable, setText, setValue } from '../core/dom.js';
+import { h, keyed, setAvailable, setText, setValue } from '../core/dom.js';
 import { confirm, perform } from '../core/dialog.js';
 import { beginning, count, moment, ms } from '../core/format.js';
 import { schedule } from '../core/frame.js';
 import { field, panel, scrollBox, select, showFeed, tableHead } from '../core/panel.js';
+import { nodeChanged } from '../core/results.js';
 import { fieldLine } from '../messages/fields.js';
 
 const shownMax = 100;
@@ -119,7 +120,7 @@ function line(message) {
 function makeRow(node) {
   const parts = Object.fromEntries(['readers', 'held', 'oldest', 'delivered', 'reordered', 'late'].map(name => [name, h('td', { class: 'number' })]));
   const force = h('button', { type: 'button', class: 'plain admin', text: 'Force delivery', 'aria-label': `Force delivery at ${node.node}`, on: {
-    click: () => isAvailable(force) && forceDelivery(force, node.node),
+    click: () => forceDelivery(force, node.node),
   } });
   parts.element = h('tr', {}, h('th', { scope: 'row', text: node.node }), ...Object.values(parts), h('td', {}, force));
   return { ...parts, force };
@@ -142,6 +143,6 @@ async function forceDelivery(button, node, topic = '') {
     action: 'Force delivery',
   });
   if (isSure) {
-    await perform(button, () => post(path`/cluster/node/${node}/force-ordering` + query({ topic })), answer => `${answer.node}: ${answer.action}`);
+    await perform(button, () => post(path`/cluster/node/${node}/force-ordering` + query({ topic })), nodeChanged);
   }
 }

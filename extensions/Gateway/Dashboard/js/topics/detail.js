@@ -9,6 +9,7 @@ import { facts, panel, scrollBox, showFeed, tableHead } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
 import { problemList, problemsOf } from '../core/problems.js';
 import { sizeText } from '../core/quantity.js';
+import { guard, permit } from '../core/rights.js';
 import { sortedTable } from '../core/table.js';
 import { statusColumn } from '../groups/list.js';
 import { topicCommands } from './commands.js';
@@ -21,12 +22,13 @@ export function topicDetail(app) {
   const button = (text, click, className = 'plain') => h('button', { type: 'button', class: className, text, on: { click } });
   const messages = h('a', { class: 'button', text: 'Messages' });
   const dead = h('a', { class: 'button', text: 'Dead letters' });
+  const settings = button('Settings', () => askSettings(topic, () => poll.start()));
   const empty = button('Empty', () => emptyTopic(empty, topic, () => poll.start()), 'danger');
   const forget = button('Delete', () => deleteTopic(forget, topic), 'danger');
 
   // The link to dead letters appears and disappears, so it is last: it must not shift Empty and Delete.
   const actions = h('div', { class: 'panel-tools' },
-    messages, button('Settings', () => askSettings(topic, () => poll.start())), commandButton(() => topicCommands(name)), empty, forget, dead);
+    messages, settings, commandButton(() => topicCommands(name)), empty, forget, dead);
   const about = facts(['Messages', 'Size', 'On disk per node', 'Publish rate', 'Retention', 'Maximum message size', 'A publish waits for']);
   const holder = h('a');
   const held = h('div', { title: 'The queue or group that keeps the most messages from being deleted' }, h('dt', { text: 'Held by' }), h('dd', {}, holder));
@@ -66,6 +68,9 @@ export function topicDetail(app) {
         setText(frame.heading, name);
         frame.say('loading', 'Loading …');
         messages.setAttribute('href', addressOf('messages', [name]));
+        [messages, dead].forEach(link => permit(link, `Read:Topic:${name}`));
+        guard(settings, `AlterConfigs:Topic:${name}`);
+        [empty, forget].forEach(each => guard(each, `Delete:Topic:${name}`));
         groups.open(name);
       }
 

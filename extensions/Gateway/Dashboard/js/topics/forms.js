@@ -7,8 +7,9 @@ import { h } from '../core/dom.js';
 import { confirm, openForm, perform } from '../core/dialog.js';
 import { count } from '../core/format.js';
 import { field, select } from '../core/panel.js';
+import { removed, topicSaved } from '../core/results.js';
 import { changeCommands, makeCommands } from './commands.js';
-import { fieldsOf, readSettings } from './settings.js';
+import { fieldsOf, largestMax, readSettings } from './settings.js';
 
 const noSettings = { partitions: '', time: '', size: '', messages: '', largest: '', acks: '', cleanup: '' };
 
@@ -22,10 +23,8 @@ export function askNewTopic() {
     action: 'Create topic',
     tools: [commandButton(async () => ({ 'Create this topic': makeCommands(name.value.trim(), await settings.read()) }))],
     work: async () => post('/v1/topics', { topic: name.value.trim(), ...await settings.read() }),
-    done: made => {
-      visit(addressOf('topics', [made.topic]));
-      return `created topic ${made.topic}`;
-    },
+    describe: topicSaved,
+    done: made => visit(addressOf('topics', [made.topic])),
   });
 }
 
@@ -41,10 +40,8 @@ export function askSettings(topic, changed) {
     action: 'Save',
     tools: [commandButton(async () => ({ 'Change the topic': changeCommands(topic.topic, await settings.read()) }))],
     work: async () => patch(path`/v1/topics/${topic.topic}`, await settings.read()),
-    done: () => {
-      changed();
-      return `changed ${topic.topic}`;
-    },
+    describe: topicSaved,
+    done: changed,
   });
 }
 
@@ -56,7 +53,7 @@ export async function emptyTopic(button, topic, changed) {
     action: 'Delete all messages',
   });
   if (isSure) {
-    await perform(button, () => remove(path`/v1/topics/${topic.topic}/messages`), () => `emptied ${topic.topic}`);
+    await perform(button, () => remove(path`/v1/topics/${topic.topic}/messages`), removed(`emptied ${topic.topic}`));
     changed();
   }
 }
@@ -68,24 +65,18 @@ export async function deleteTopic(button, topic) {
     text: `This deletes the topic, its ${count(topic.messageCount)} messages and its consumer group offsets. A queue on it ends.`,
     action: 'Delete topic',
   });
-  if (isSure) {
-    const isDone = await perform(button, async () => {
-      await remove(path`/v1/topics/${topic.topic}`);
-      return true;
-    }, () => `deleted ${topic.topic}`);
-    if (isDone) {
-      visit(addressOf('topics'));
-    }
+  if (isSure && await perform(button, () => remove(path`/v1/topics/${topic.topic}`), removed(`deleted ${topic.topic}`))) {
+    visit(addressOf('topics'));
   }
 }
 
 function settingsFields(values, isNew) {
   const text = (name, placeholder, props) => h('input', { name, value: values[name], placeholder, autocomplete: 'off', ...props });
-  const partitions = text('partitions', 'default from cluster.toml', { inputmode: 'numeric' });
+  const partitions = text('partitions', isNew && 'default from cluster.toml', { inputmode: 'numeric', required: !isNew });
   const time = text('time', 'unlimited');
   const size = text('size', 'no limit');
   const messages = text('messages', 'no limit', { inputmode: 'numeric' });
-  const largest = text('largest', '1M');
+  const largest = text('largest', largestMax);
   const acks = select([
     ...isNew ? [['', 'a majority of the nodes']] : [['quorum', 'a majority of the nodes']], ['leader', 'the leader'], ['none', 'no acknowledgement'],
   ], { name: 'acks' });

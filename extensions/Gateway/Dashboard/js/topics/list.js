@@ -6,11 +6,12 @@ import { filteredTable } from '../core/filtered.js';
 import { bytes, count, plural, rate } from '../core/format.js';
 import { ownedSwitch } from '../core/owned.js';
 import { panel } from '../core/panel.js';
+import { guard } from '../core/rights.js';
 import { askNewTopic } from './forms.js';
 import { keptText } from './settings.js';
 
 export function topicList(app) {
-  const make = h('button', { type: 'button', class: 'primary', text: 'New topic', on: { click: askNewTopic } });
+  const make = guard(h('button', { type: 'button', class: 'primary', text: 'New topic', on: { click: askNewTopic } }), 'Create:Topic:');
   const found = h('p', { class: 'hint', role: 'status' });
   const list = filteredTable({
     label: 'Topics',

@@ -3,6 +3,9 @@
 import { count } from '../core/format.js';
 import { parseCount, parseSize, parseTime, sizeText, timeText } from '../core/quantity.js';
 
+/** The size of messages in a topic without a limit of its own. */
+export const largestMax = '1M';
+
 /**
  * Until when messages stay.
  * @param {{ retentionMs: number, retentionBytes: number, retentionMessages: number, cleanupPolicy?: string, deleteFinished?: boolean }} topic
@@ -33,9 +36,9 @@ export async function readSettings({ partitions, time, size, messages, largest, 
     retentionMs: await parseTime(time),
     retentionBytes: parseSize(size),
     retentionMessages: parseCount(messages),
-    partitions: parseCount(partitions),
-    messageBytesMax: parseSize(largest),
-    acks,
+    partitions: partitions.trim() === '' ? undefined : parseCount(partitions),
+    messageBytesMax: parseSize(largest.trim() || largestMax),
+    acks: acks || undefined,
   };
   if (cleanup === 'compact') {
     const hasLimit = settings.retentionMs > 0 || settings.retentionBytes > 0 || settings.retentionMessages > 0;
@@ -48,9 +51,7 @@ export async function readSettings({ partitions, time, size, messages, largest, 
     settings.deleteFinished = cleanup === 'finished';
   }
 
-  // What is empty here is for the node to choose.
-  return Object.fromEntries(Object.entries(settings)
-    .filter(([name, value]) => name.startsWith('retention') || (value !== 0 && value !== '')));
+  return settings;
 }
 
 /**

@@ -6,6 +6,8 @@ import { button } from '../core/controls.js';
 import { confirm, perform } from '../core/dialog.js';
 import { duration, relative } from '../core/format.js';
 import { polledList } from '../core/polledlist.js';
+import { removed } from '../core/results.js';
+import { guard } from '../core/rights.js';
 import { powerShell, sh } from '../core/shell.js';
 
 /**
@@ -15,7 +17,10 @@ import { powerShell, sh } from '../core/shell.js';
 
 export function transactionsSection() {
   /** @param {Transaction} each */
-  const make = each => ({ element: button('Abort', 'danger', pressed => abort(pressed, each).then(list.refresh), each.transactionalId) });
+  const make = each => ({
+    element: guard(
+      button('Abort', 'danger', pressed => abort(pressed, each).then(list.refresh), each.transactionalId), `Write:TransactionalId:${each.transactionalId}`),
+  });
 
   /** @type {import('../core/table.js').Column<Transaction>[]} */
   const columns = [
@@ -53,6 +58,6 @@ async function abort(pressed, { transactionalId: id, number }) {
     tools: [commandButton(() => ({ 'Abort the transaction': commands }))],
   });
   if (isSure) {
-    await perform(pressed, () => remove(route), () => `aborted the transaction of ${id}`);
+    await perform(pressed, () => remove(route), removed(`aborted the transaction of ${id}`));
   }
 }
