@@ -58,10 +58,10 @@ public sealed class FalseClaimTests(DashboardFixture fixture) : DashboardTests(f
     [BrowserFact]
     public async Task A_heartbeat_has_no_invented_duration()
     {
-        // Each end records one heartbeat of a second's run, and not the same one.
+        // Each end records only some of a run of equal heartbeats, and not the same ones.
         const string call = """
             m => {
-              const beat = (at, outcome) => ({ at, outcome, from: 'n1', to: 'n2', kind: 'append_entries', term: 2, index: null, entries: 0, count: 10 });
+              const beat = (at, outcome) => ({ at, outcome, from: 'n1', to: 'n2', kind: 'append_entries', term: 2, index: 7, entries: 0, count: 1 });
               const records = new Map([['n1', [beat(1000, 'sent'), beat(2000, 'sent')]], ['n2', [beat(1400, 'received'), beat(2400, 'received')]]]);
               return m.pair(records, 3000).map(each => `${each.receivedAt - (each.sentAt ?? each.receivedAt)} ms ${each.fate}`).join();
             }

@@ -67,8 +67,8 @@ function linkOf({ from, to }) {
 }
 
 /** Heartbeats and their responses are all alike, and each end records another one of a run, so their times do not belong together. */
-function isRepeated({ kind, entries, index, count }) {
-  return kind.startsWith('append_entries') && entries === 0 && (index === null || count > 1);
+function isRepeated({ kind, entries }) {
+  return kind.startsWith('append_entries') && entries === 0;
 }
 
 function common({ from, to, kind, term, index, entries, success, count }) {

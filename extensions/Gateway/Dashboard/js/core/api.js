@@ -4,7 +4,7 @@
 export const localRead = { 'Wiber-Read-Index': '0' };
 
 /** Whether the cluster has no majority. The page says so once, and views that cannot be read show only this text. */
-export const outage = { isOn: false, text: 'Waiting for the cluster to have a majority again …' };
+export const outage = { isOn: false, text: 'Waiting for the cluster to have a majority.' };
 
 export class ApiError extends Error {
   constructor(detail, code, status) {

@@ -25,7 +25,7 @@ export function outageBar(element) {
     }
 
     const cause = voters > 0 ? `${usable} of ${voters} voters ${usable === 1 ? 'is' : 'are'} usable` : 'no node is usable';
-    setText(text, `The cluster has no majority (${cause}), so nothing can be changed, and what is shown may be stale.`);
+    setText(text, `The cluster has no majority (${cause}), so data is read-only and may be stale.`);
     setHidden(start, !roles.includes('down'));
     setHidden(element, !outage.isOn);
 
