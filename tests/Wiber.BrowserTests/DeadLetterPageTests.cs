@@ -29,10 +29,10 @@ public sealed class DeadLetterPageTests(DashboardFixture fixture) : DashboardTes
 
         ILocator letters = section.Locator(".letters tbody tr");
         await Expect(letters).ToHaveCountAsync(3);
-        await Expect(letters.First).ToContainTextAsync("bills/0 @ 2");
+        await Expect(letters.Last).ToContainTextAsync("bills/0 @ 2");
         await Expect(letters.First.Locator(".reason")).ToHaveTextAsync("no price\n<b>not markup</b>");
 
-        await letters.First.GetByRole(AriaRole.Checkbox).CheckAsync();
+        await letters.Last.GetByRole(AriaRole.Checkbox).CheckAsync();
         await page.WaitForResponseAsync("**/cluster/dead-letters/bills.dead?*");
         await section.GetByRole(AriaRole.Button, new() { Name = "Send back" }).ClickAsync();
         await page.Locator(".toast").GetByText("sent back 1 dead letter").WaitForAsync();

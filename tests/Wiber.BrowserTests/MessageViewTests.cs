@@ -184,7 +184,7 @@ public sealed class MessageViewTests(DashboardFixture fixture) : DashboardTests(
         await write.GetByLabel("Payload", new() { Exact = true }).FillAsync("{}");
         await write.GetByLabel("Key").FillAsync("another");
         await write.GetByRole(AriaRole.Button, new() { Name = "Publish" }).ClickAsync();
-        await Expect(page.Locator(".notice")).ToContainTextAsync("the filter hides it: key cust-7");
+        await Expect(page.Locator(".notice:visible")).ToContainTextAsync("the filter hides it: key cust-7");
         await page.GetByRole(AriaRole.Button, new() { Name = "Show it" }).ClickAsync();
         await page.GetByRole(AriaRole.Dialog, new() { Name = "again/0 @ 2" }).WaitForAsync();
     }

@@ -17,6 +17,8 @@ public sealed class OutageTests(DashboardFixture fixture) : IAsyncLifetime
 {
     private const string NoMajority = "The cluster has no majority";
 
+    private static readonly Regex Changes = new("^(Start job|Retry|Cancel|Delete|Empty|Settings|New topic|Publish|Reset|Send back|Remove|Run now)");
+
     private TestCluster _cluster = null!;
     private GatewayHost? _gateway;
     private DashboardBrowser _browser = null!;
@@ -55,7 +57,7 @@ public sealed class OutageTests(DashboardFixture fixture) : IAsyncLifetime
             ILocator section = page.Locator($"#section-{address.Split('/', '?')[0]}");
             await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync($"{NoMajority} (1 of 3 voters is usable)");
             await Expect(section.GetByText("Loading …").Locator("visible=true")).ToHaveCountAsync(0);
-            await Expect(section.Locator("[data-changes]:visible:not([aria-disabled=true])")).ToHaveCountAsync(0);
+            await Expect(section.GetByRole(AriaRole.Button, new() { NameRegex = Changes, Disabled = false })).ToHaveCountAsync(0);
             Assert.All(
                 await section.Locator(".state.error:visible, [role=status].bad:visible").AllInnerTextsAsync(),
                 text => Assert.Contains("Waiting for the cluster to have a majority", text, StringComparison.Ordinal));

@@ -132,10 +132,16 @@ public sealed class SecurePageTests(DashboardFixture fixture, SecurePageTests.Fi
             TokenChange created = await client.CreateTokenAsync(new NewToken { Name = $"{role}-team", Role = role, Topics = ["team.*"], Groups = ["team.*"] });
             IPage page = await _browser!.OpenAsync("overview", LogIn(created.Token!));
             await page.Locator(".fact-token").WaitForAsync();
+
+            // Every button is hidden until the gateway has said whether it is allowed.
+            int asking = 0;
+            page.Request += (_, request) => Interlocked.Add(ref asking, request.Url.EndsWith("/rights", StringComparison.Ordinal) ? 1 : 0);
+            page.RequestFinished += (_, request) => Interlocked.Add(ref asking, request.Url.EndsWith("/rights", StringComparison.Ordinal) ? -1 : 0);
             foreach ((string address, string shows, string[] write, string[] admin) in pages)
             {
                 await page.VisitAsync(address);
                 await page.GetByText(shows).Locator("visible=true").First.WaitForAsync();
+                await TestCluster.WaitUntilAsync(() => Task.FromResult(Volatile.Read(ref asking) <= 0), "the rights");
                 foreach (string name in write.Concat(admin))
                 {
                     bool isAllowed = role == "admin" || (role == "write" && write.Contains(name));

@@ -128,24 +128,37 @@ public sealed class WrongDataTests(DashboardFixture fixture) : DashboardTests(fi
     }
 
     [BrowserFact]
-    public async Task Dead_letters_of_one_key_are_sent_back_in_their_order()
+    public async Task Dead_letters_of_one_key_are_sent_back_in_their_order_page_after_page()
     {
-        string[] steps = [.. Enumerable.Range(0, 10).Select(i => $"step {i}")];
+        string[] steps = [.. Enumerable.Range(0, 203).Select(i => $"step {i}")];
         await Client.PublishAsync("steps", [.. steps.Select(step => OutgoingMessage.Text(step) with { Key = "one" })]);
         await GiveUpAsync("walker", "steps", steps.Length);
         IPage page = await Browser.OpenAsync("dead/steps.dead");
-        await Expect(page.Locator(".letters tbody tr")).ToHaveCountAsync(steps.Length);
-        await page.GetByLabel("Select all on this page").CheckAsync();
-        await page.ClickButtonAsync("As command");
-        string command = await page.GetByLabel("Send them back: CLI", new() { Exact = true }).InnerTextAsync();
-        await page.ClickButtonAsync("Close");
 
-        await page.ClickButtonAsync("Send back");
+        foreach (int count in (int[])[200, 3])
+        {
+            await Expect(page.Locator(".letters tbody tr")).ToHaveCountAsync(count);
+            await page.GetByLabel("Select all on this page").CheckAsync();
+            await page.ClickButtonAsync("Send back");
+            await page.GetByText($"sent back {count} dead letters").WaitForAsync(new() { Timeout = 4 * DashboardBrowser.PatienceMs });
+        }
 
-        await page.GetByText("sent back 10 dead letters").WaitForAsync();
-        FetchAnswer copies = await Client.FetchAsync("steps", FetchStart.At(steps.Length));
+        FetchAnswer copies = await Client.FetchAsync("steps", FetchStart.At(steps.Length), limit: steps.Length);
         Assert.Equal(steps, copies.Messages.Select(each => each.GetText()));
-        Assert.Contains("steps.dead 0 1 2 3 4 5 6 7 8 9 ", command, StringComparison.Ordinal);
+
+        // A further copy is an ordinary message, which every reader gets.
+        await Cluster.WaitForCatchUpAsync();
+        await page.VisitAsync($"messages/steps?open=0@{steps.Length}");
+        await page.ClickButtonAsync("Send again");
+        await page.ClickButtonAsync("Publish");
+        await Expect(page.Payloads().First).ToHaveTextAsync("step 0");
+    }
+
+    [BrowserFact]
+    public async Task A_JSON_string_stays_JSON_in_a_job()
+    {
+        Assert.Equal(
+            """{"contentType":"application/json","payload":"42"}""", await CallAsync("messages/outgoing.js", """m => m.bodyOf({ payload: '"42"' }, true)"""));
     }
 
     [BrowserFact]

@@ -13,15 +13,20 @@ internal sealed class OldestJobEndpoint(GatewayContext gateway)
         GroupDescription group =
             await gateway.Client.GetGroupAsync(
                 GroupSegment.Decode((string)context.Request.RouteValues["group"]!), context.RequestAborted);
-        OldestJob? oldest = await gateway.Client.FindOldestUnfinishedAsync(group, context.RequestAborted) is { } job
-            ? new OldestJob(job.Topic, job.Partition, job.Offset, job.Timestamp, JobNames.Of(job))
-            : null;
+        OldestJob? oldest = null;
+        if (await gateway.Client.FindOldestUnfinishedAsync(group, context.RequestAborted) is { } job)
+        {
+            FetchAnswer end = await gateway.Client.FetchAsync(
+                job.Topic, FetchStart.Latest, limit: 1, consistency: ReadConsistency.Local, cancellationToken: context.RequestAborted);
+            oldest = new OldestJob(job.Topic, end.GetPosition().TopicNumber, job.Partition, job.Offset, job.Timestamp, JobNames.Of(job));
+        }
+
         await JsonAnswer.WriteAsync(context, new OldestJobResponse(oldest), GatewayJsonContext.Default.OldestJobResponse);
     }
 }
 
 /// <summary>The position, timestamp and name of a <see cref="Message"/>.</summary>
-internal sealed record OldestJob(string Topic, int Partition, long Offset, DateTimeOffset? Timestamp, string Name);
+internal sealed record OldestJob(string Topic, int? TopicNumber, int Partition, long Offset, DateTimeOffset? Timestamp, string Name);
 
 /// <summary>The job is null if the group has no lag, or if the job cannot be read.</summary>
 internal sealed record OldestJobResponse(OldestJob? Oldest);

@@ -30,9 +30,10 @@ internal sealed record DeadLetterGroup(
 }
 
 /// <summary>The answer to <c>GET /cluster/dead-letters/{topic}</c>.</summary>
-/// <param name="Letters">The newest first.</param>
+/// <param name="Letters">The newest first, or with <c>after=</c> the oldest.</param>
 /// <param name="Before">Where older ones are, for <c>before=</c>; null if there are none.</param>
-internal sealed record DeadLetterPage(IReadOnlyList<LetterView> Letters, string? Before);
+/// <param name="After">Where newer ones are, for <c>after=</c>; null if there are none.</param>
+internal sealed record DeadLetterPage(IReadOnlyList<LetterView> Letters, string? Before, string? After);
 
 /// <summary>A dead letter as lists show it.</summary>
 internal sealed record LetterView

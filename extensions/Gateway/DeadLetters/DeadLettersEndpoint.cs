@@ -30,20 +30,30 @@ internal sealed class DeadLettersEndpoint(GatewayContext gateway)
             throw new ProblemException(GatewayProblem.Invalid("query parameter group is empty; specify a value or omit it"));
         }
 
-        string? before = query["before"];
+        // The dashboard pages from the oldest letter, so that sending back page after page keeps each key's order.
+        (string? before, string? after, int limit) = (query["before"], query["after"], ReadLimit(query["limit"]));
+        FetchStart start = after switch
+        {
+            null => FetchStart.Last(limit, string.IsNullOrEmpty(before) ? null : before),
+            "earliest" or "" => FetchStart.Earliest,
+            _ => FetchStart.AtCursor(after),
+        };
         FetchAnswer answer = await gateway.Client.FetchAsync(
             topic,
-            FetchStart.Last(ReadLimit(query["limit"]), string.IsNullOrEmpty(before) ? null : before),
+            start,
+            limit,
             filter: group is null ? null : new MessageFilter
             {
                 Headers = new Dictionary<string, string> { [DeadLetterHeaders.Group] = group },
             },
             consistency: ReadConsistency.Leader,
             cancellationToken: context.RequestAborted);
-        LetterView[] letters =
-            [.. answer.Messages.Select(DeadLetter.Find).OfType<DeadLetter>().Select(letter => LetterView.Of(letter, answer)).Reverse()];
-        await JsonAnswer.WriteAsync(
-            context, new DeadLetterPage(letters, answer.Before), GatewayJsonContext.Default.DeadLetterPage);
+        LetterView[] letters = [.. answer.Messages.Select(DeadLetter.Find).OfType<DeadLetter>().Select(letter => LetterView.Of(letter, answer))];
+        bool hasNext = answer.Complete == false || answer.Messages.Count == limit;
+        DeadLetterPage page = after is null
+            ? new([.. Enumerable.Reverse(letters)], answer.Before, null)
+            : new(letters, null, hasNext ? answer.Cursor : null);
+        await JsonAnswer.WriteAsync(context, page, GatewayJsonContext.Default.DeadLetterPage);
     }
 
     public async Task HandleActionAsync(HttpContext context)
@@ -69,7 +79,7 @@ internal sealed class DeadLettersEndpoint(GatewayContext gateway)
         await JsonAnswer.WriteAsync(context, result, GatewayJsonContext.Default.LettersDone);
     }
 
-    /// <summary>As <c>wiber dead send-back --all</c>: oldest first, one at a time, and none overtakes a letter that has failed.</summary>
+    /// <summary>As <c>wiber dead send-back</c> with ascending offsets: one at a time, and none overtakes a letter that has failed.</summary>
     private async Task<LettersDone> ChangeAsync(
         string topic, IEnumerable<LetterPlace> chosen, bool sendsBack, CancellationToken cancellationToken)
     {

@@ -1,6 +1,6 @@
 // The nodes' own record of elections, which they keep whether a page is open or not.
 
-import { h, keyed, setHidden, setText } from '../core/dom.js';
+import { h, keyed, setText } from '../core/dom.js';
 import { moment } from '../core/format.js';
 import { latest } from '../core/frame.js';
 
@@ -13,12 +13,13 @@ import { latest } from '../core/frame.js';
  */
 export function eventList(app, label, choose) {
   const list = h('ol', { class: 'changes', 'aria-label': `${label}, newest first`, tabindex: '0' });
-  const none = h('p', { class: 'hint', text: 'No node has reported an election.' });
+  const none = h('p', { class: 'hint', text: 'Loading …' });
+  app.live.on('failure', (/** @type {any} */ { feed, detail }) => feed === 'raft-events' && setText(none, detail));
   app.live.on('raft-events', latest((/** @type {{ events: RaftEvent[] }} */ { events }) => {
     const shown = choose(events);
     keyed(list, shown, (/** @type {RaftEvent} */ each) => `${each.node} ${each.sequence}`, eventRow,
       (/** @type {ReturnType<typeof eventRow>} */ row, /** @type {RaftEvent} */ { count }) => setText(row.repeats, count > 1 ? ` (${count} times)` : ''));
-    setHidden(none, shown.length > 0);
+    setText(none, shown.length > 0 ? '' : 'No node has reported an election.');
   }));
   return h('div', {}, list, none);
 }

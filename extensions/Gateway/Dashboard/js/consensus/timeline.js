@@ -16,7 +16,7 @@ const changesMax = 8;
 export function timelinePanel(app) {
   const plot = s('svg', { class: 'timeline', role: 'img', 'aria-label': 'Roles of the nodes over time' });
   const box = h('div', { class: 'plot-box' }, plot);
-  const changes = eventList(app, 'Elections', events => events.filter(each => each.kind === 'leader').slice(0, changesMax));
+  const changes = eventList(app, 'Elections', elections);
   const legend = h('ul', { class: 'legend' }, ...['leader', 'candidate', 'follower', 'suspended', 'silent', 'down'].map(role =>
     h('li', {}, h('i', { class: `swatch block seg-${role}`, 'aria-hidden': 'true' }), h('span', { text: roleText(role) }))));
   const span = spanChoice(app);
@@ -53,6 +53,12 @@ export function timelinePanel(app) {
       draw();
     },
   };
+}
+
+/** One event for each term with a leader: its own, or if it has restarted since, that of its first follower. */
+function elections(events) {
+  const terms = Map.groupBy(events.filter(each => each.leader && ['leader', 'follower'].includes(each.kind)), each => each.term);
+  return [...terms.values()].map(some => some.find(each => each.kind === 'leader') ?? some.at(-1)).sort((a, b) => b.term - a.term).slice(0, changesMax);
 }
 
 function lane(node, index, points, x, now) {

@@ -1,4 +1,4 @@
-// What every action reports. Each function takes the server's response, and throws unless that confirms the action.
+// What every action reports. Each function words the server's response, and throws if that reports a failure.
 
 import { keptText } from '../topics/settings.js';
 import { count, ms, plural } from './format.js';

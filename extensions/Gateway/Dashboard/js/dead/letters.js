@@ -1,4 +1,4 @@
-// The dead letters of a topic: look at them, send some back or remove them.
+// The dead letters of a topic, oldest first: look at them, send some back or remove them.
 
 import { addressOf, visit } from '../core/address.js';
 import { get, path, post, query } from '../core/api.js';
@@ -9,7 +9,7 @@ import { beginning, count, moment, plural } from '../core/format.js';
 import { panel, scrollBox } from '../core/panel.js';
 import { Poll } from '../core/poll.js';
 import { lettersChanged } from '../core/results.js';
-import { guard } from '../core/rights.js';
+import { guard, may } from '../core/rights.js';
 import { fieldLine, headersOf } from '../messages/fields.js';
 import { placeOf } from '../messages/identity.js';
 import { showMessage } from '../messages/opened.js';
@@ -22,15 +22,17 @@ const payloadCharsMax = 200;
 /** What the columns of the table say. */
 const ownHeaders = 'wiber-dead-';
 
+const maySendBack = letter => may(`Write:Topic:${letter.fromTopic}`);
+
 export function deadLetters() {
   const button = (text, click, className = 'plain') => h('button', { type: 'button', class: className, text, on: { click } });
   const all = h('input', { type: 'checkbox', 'aria-label': 'Select all on this page', on: { change: () => chooseAll(all.checked) } });
-  const sendBack = button('Send back', () => act(sendBack, 'send-back'), 'primary');
+  const sendBack = guard(button('Send back', () => act(sendBack, 'send-back'), 'primary'), 'Write:Topic:');
   const forget = button('Remove', () => act(forget, 'remove'), 'danger');
   const status = h('p', { class: 'hint', role: 'status' });
   const commands = commandButton(() => letterCommands(topic, chosen()));
-  const older = button('Older', () => turn(next));
-  const newest = button('Newest', () => turn(''));
+  const nextPage = button('Next page', () => turn(next));
+  const firstPage = button('First page', () => turn(''));
   const rows = h('tbody', { role: 'rowgroup' });
   const heads = ['Dead-lettered', 'From', 'Group', 'Attempts', 'Reason', 'Payload'];
 
@@ -41,23 +43,23 @@ export function deadLetters() {
   const frame = panel({ title: 'Dead letters', className: 'letters-panel', back: ['All dead letters', addressOf('dead')] },
     h('div', { class: 'panel-tools' }, sendBack, forget, commands, status),
     scrollBox('Dead letters', h('table', { class: 'letters', role: 'table' }, head, rows)),
-    h('div', { class: 'pages' }, newest, older));
+    h('div', { class: 'pages' }, firstPage, nextPage));
   let topic = '';
   let group = '';
   let place = '';
   let next = null;
   let boxes = new Map();
   const poll = new Poll(
-    signal => get(path`/cluster/dead-letters/${topic}` + query({ group, before: place, limit: pageSize }), signal),
+    signal => get(path`/cluster/dead-letters/${topic}` + query({ group, after: place || 'earliest', limit: pageSize }), signal),
     draw, error => frame.say('error', error.message), refreshMs);
 
   /** Goes to another page of them. */
-  function turn(before) {
-    visit(addressOf('dead', [topic], { group, before }));
+  function turn(after) {
+    visit(addressOf('dead', [topic], { group, after }));
   }
 
-  function draw({ letters, before }) {
-    next = before;
+  function draw({ letters, after }) {
+    next = after;
     if (letters.length === 0 && place === '' && next === null) {
       frame.say('empty', group === '' ? `${topic} has no dead letters.` : `${topic} has no dead letters from group ${group}.`);
       return;
@@ -68,11 +70,11 @@ export function deadLetters() {
     keyed(rows, letters, ({ message }) => `${message.topic}/${placeOf(message)}`, letter => {
       const box = h('input', { type: 'checkbox', 'aria-label': `Select ${placeText(letter.message)}`, on: { change: showChosen } });
       return { element: letterRow(letter, box), box };
-    }, ({ box }, letter) => boxes.set(box, letter.message));
-    guard(sendBack, `Write:Topic:${letters[0]?.fromTopic ?? ''}`);
+    }, ({ box }, letter) => boxes.set(box, letter));
+    letters.forEach(maySendBack);
     guard(forget, `Delete:Topic:${topic}`);
-    setHidden(older, next === null);
-    setHidden(newest, place === '');
+    setHidden(nextPage, next === null);
+    setHidden(firstPage, place === '');
     showChosen();
   }
 
@@ -84,9 +86,8 @@ export function deadLetters() {
     showChosen();
   }
 
-  /** Oldest first, because a command sends letters back in the order in which it names them. */
   function chosen() {
-    return [...boxes].filter(([box]) => box.checked).map(([, { topicNumber, partition, offset }]) => ({ topicNumber, partition, offset })).reverse();
+    return [...boxes].filter(([box]) => box.checked).map(([, { message: { topicNumber, partition, offset } }]) => ({ topicNumber, partition, offset }));
   }
 
   function showChosen() {
@@ -94,6 +95,7 @@ export function deadLetters() {
     all.checked = number > 0 && number === boxes.size;
     all.indeterminate = number > 0 && number < boxes.size;
     sendBack.disabled = forget.disabled = commands.disabled = number === 0;
+    sendBack.disabled ||= [...boxes].some(([box, letter]) => box.checked && !maySendBack(letter));
     setText(status, number === 0 ? `${plural(boxes.size, 'message')} shown, none selected` : `${count(number)} of ${plural(boxes.size, 'message')} selected`);
   }
 
@@ -118,7 +120,7 @@ export function deadLetters() {
   return {
     elements: [frame.element],
     open(name, query) {
-      const wanted = [name, query.get('group') ?? '', query.get('before') ?? ''];
+      const wanted = [name, query.get('group') ?? '', query.get('after') ?? ''];
       if (poll.isRunning && wanted.join('\n') === [topic, group, place].join('\n')) {
         return;
       }

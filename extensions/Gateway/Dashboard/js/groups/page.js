@@ -12,6 +12,7 @@ import { Poll } from '../core/poll.js';
 import { problemList } from '../core/problems.js';
 import { groupChanged, removed } from '../core/results.js';
 import { guard } from '../core/rights.js';
+import { placeOf } from '../messages/identity.js';
 import { groupCommands } from './commands.js';
 import { groupProblems } from './list.js';
 import { askReset } from './reset.js';
@@ -115,7 +116,7 @@ export function groupPage({ noun, factNames, draw, hide, start }) {
 
     const { topic, partition, offset, timestamp } = oldest;
     oldestLink.href = noun === 'queue' ? addressOf(section, [name], { id: oldest.name })
-      : addressOf('messages', [topic], { offset, partition, open: `${partition}@${offset}` });
+      : addressOf('messages', [topic], { offset, partition, open: placeOf(oldest) });
     setText(oldestLink, noun === 'queue' ? oldest.name : `${topic}/${partition} @ ${offset}`);
     const ageMs = Date.now() - Date.parse(timestamp);
     setText(oldestAge, ageMs < -60_000 ? ', with a future timestamp' : `, ${duration(Math.max(0, ageMs))} old`);

@@ -1,6 +1,6 @@
 // Finding messages: what the address says is looked for and shown, page by page, or live as they are stored.
 
-import { replaceAddress, visit } from '../core/address.js';
+import { parseAddress, replaceAddress, visit } from '../core/address.js';
 import { outage } from '../core/api.js';
 import { h, setHidden, setText } from '../core/dom.js';
 import { plural } from '../core/format.js';
@@ -246,6 +246,11 @@ export function browserPanel(app, { tools, sendAgain }) {
      * @param {{ topic: string, partition: number, offset: number | null }} stored
      */
     async showStored(stored) {
+      // The user may have left the section while the request was open.
+      if (parseAddress(location.hash).section !== 'messages') {
+        return;
+      }
+
       const wanted = stored.topic === view?.topic ? { ...view, from: 'latest', page: '', open: '' } : viewOfTopic(stored.topic);
 
       // Reload the list even if only the open message changes.

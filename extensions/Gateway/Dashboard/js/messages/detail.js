@@ -115,7 +115,8 @@ export function openMessage(message, { changed = () => {}, closed = () => {}, se
     const headers = { ...consistency, ...headsOf(payloadCharsMax), Accept: 'application/json;sent-back=true' };
     const { messages: [found] } = await get(url, signal, undefined, headers);
     if (!isAt(found, known)) {
-      throw new Error(`${place} was not found: it or its topic was deleted, it has expired, or it was never stored.`);
+      const isRecreated = found && found.topicNumber !== (known.topicNumber ?? found.topicNumber);
+      throw new Error(`${place} was not found: ${isRecreated ? 'its topic was recreated' : 'it was deleted, has expired, or was never stored'}.`);
     }
 
     return { ...found, charsMax: payloadCharsMax };

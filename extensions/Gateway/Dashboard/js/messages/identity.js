@@ -34,6 +34,12 @@ export const isAt = (message, { topic, topicNumber, partition, offset }) => mess
 const incarnationOf = ({ cursor, history }) => cursor?.includes('~') ? `${cursor.split('~')[0]} ${history ?? ''}` : '';
 
 /**
+ * The same request would be rejected again.
+ * @param {{ status: number }} error
+ */
+const isRejection = ({ status }) => status >= 400 && status < 500;
+
+/**
  * Keeps a view of a topic's messages true. It reloads the view if the topic was created, deleted or recreated, and after an outage.
  * @param {() => void} reload
  * @param {(text: string) => void} explain shows why the view is still loading
@@ -64,7 +70,7 @@ export function topicWatch(reload, explain) {
     }
   }, (/** @type {any} */ error) => {
     mayBeStale ||= outage.isOn;
-    if (!error.isTransient) {
+    if (isRejection(error)) {
       poll.stop();
     } else if (shown === null) {
       explain(error.message);
@@ -89,10 +95,10 @@ export function topicWatch(reload, explain) {
       shown ??= incarnationOf(response);
     },
 
-    /** @param {{ code?: string, isTransient?: boolean }} error */
-    failed({ code, isTransient }) {
-      shown = code === 'unknown_topic' ? '' : 'none';
-      if (code !== 'unknown_topic' && !isTransient) {
+    /** @param {{ code?: string, status: number }} error */
+    failed(error) {
+      shown = error.code === 'unknown_topic' ? '' : 'none';
+      if (shown !== '' && isRejection(error)) {
         poll.stop();
       }
     },

@@ -12,7 +12,7 @@ export function bodyOf({ payload, ...fields }, isJson) {
   }
 
   // The placeholder is the last member, and is replaced.
-  return `${JSON.stringify({ ...fields, payload: 0 }).slice(0, -'0}'.length)}${isJson ? payload : JSON.stringify(payload)}}`;
+  return `${JSON.stringify({ contentType: isJson ? 'application/json' : undefined, ...fields, payload: 0 }).slice(0, -'0}'.length)}${isJson ? payload : JSON.stringify(payload)}}`;
 }
 
 /**

@@ -127,7 +127,9 @@ export function publishPanel(shownTopic, stored) {
     },
 
     /** Fills the form with a message that was stored; it gets an id of its own. */
-    sendAgain(message) {
+    sendAgain(source) {
+      // With the marks of a sent-back dead letter, only one group would receive the copy.
+      const message = { ...source, headerList: source.headerList?.filter(({ name }) => !name.startsWith('wiber-sent-back-')) };
       kind.value = message.payloadIsNull ? 'null' : message.encoding ?? (message.isJson ? 'json' : 'text');
       text.value = message.payload;
       key.value = message.key ?? '';

@@ -46,12 +46,18 @@ export function outputBlock(live, ended) {
     [chars, outcome] = [0, ''];
     setText(heading, 'Output');
     setHidden(record, true);
+    let isRestarted = false;
     const command = () => {
-      append(chars > 0 ? [{ kind: 'gap', text: 'the connection was lost, so lines may be missing or repeated' }] : []);
+      isRestarted = chars > 0;
       return { job: referenceOf(job) };
     };
     unfollow = live.follow('job', command, (/** @type {{ detail?: string, lines?: Line[], isLast?: boolean }} */ { detail, lines = [], isLast }) => {
       setText(status, detail && `Cannot read the output: ${detail}`);
+
+      if (isRestarted && !detail) {
+        isRestarted = false;
+        append([{ kind: 'gap', text: 'following was interrupted, so lines may be missing or repeated' }]);
+      }
 
       // A hidden tab draws no frames, so the lines are added here.
       append(lines);

@@ -11,9 +11,6 @@ import { jobsPanel } from './jobs.js';
 const namesMax = 30;
 const nameCharsMax = 256;
 
-// Finding a schedule downloads all of them.
-const namesPauseMs = 30_000;
-
 /** @param {any} app */
 export function searchSection(app) {
   const text = /** @type {HTMLInputElement} */ (h(
@@ -21,8 +18,15 @@ export function searchSection(app) {
   const names = h('p', { class: 'panel-tools found-names' });
   const frame = panel({ title: 'Search', hint: 'Find a job in any queue, or a queue, schedule, topic, group or node', className: 'job-search' },
     h('div', { class: 'filter' }, field('A name, or a part of a job’s id, key or error', text), button('Search', 'primary', find)), names);
-  let wanted = '';
-  const poll = new Poll(signal => findNames(app, wanted, signal), links => names.replaceChildren(...links), () => {}, namesPauseMs);
+
+  /** @type {string | null} */
+  let wanted = null;
+  const poll = new Poll(signal => findNames(app, wanted ?? '', signal), links => {
+    names.replaceChildren(...links);
+
+    // Finding a schedule downloads all of them, so only a failure is repeated.
+    poll.stop();
+  }, error => names.replaceChildren(h('span', { class: 'bad', text: `Cannot search the names: ${error.message}` })));
   const jobs = jobsPanel(() => {}, { isSearch: true });
   frame.ready();
 
@@ -35,7 +39,7 @@ export function searchSection(app) {
 
     /** @param {import('../core/address.js').Address} address */
     open({ query }) {
-      if (wanted !== (query.get('text') ?? '') || !poll.isRunning) {
+      if (wanted !== (query.get('text') ?? '')) {
         wanted = query.get('text') ?? '';
         setValue(text, wanted);
         names.replaceChildren();
@@ -50,6 +54,7 @@ export function searchSection(app) {
       }
     },
     hide() {
+      wanted = null;
       poll.stop();
       jobs.close();
     },
@@ -76,7 +81,7 @@ async function findNames(app, text, signal) {
   const all = [
     ...groups.map(({ group, jobs }) => jobs ? ['queue', group, addressOf('queues', [group])] : ['group', group, addressOf('groups', [group])]),
     ...schedules.map(({ name }) => ['schedule', name, addressOf('schedules', [], { filter: name })]),
-    ...topics.filter(({ queue }) => !queue).map(({ topic }) => ['topic', topic, addressOf('topics', [topic])]),
+    ...topics.filter(({ topic, queue }) => !queue || (topic === text && topic !== queue)).map(({ topic }) => ['topic', topic, addressOf('topics', [topic])]),
     ...(app.state?.nodes ?? []).map((/** @type {{ id: string }} */ { id }) => ['node', id, addressOf('cluster', [id])]),
   ];
   const found = all.filter(([, name]) => name.toLowerCase().includes(text.toLowerCase())).sort((a, b) => a[1].length - b[1].length);
