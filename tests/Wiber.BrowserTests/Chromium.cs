@@ -19,10 +19,8 @@ internal static class Chromium
         new[] { Environment.GetEnvironmentVariable(PathVariable), "/usr/bin/chromium-headless-shell", "/usr/bin/chromium" }
             .FirstOrDefault(path => !string.IsNullOrEmpty(path) && File.Exists(path));
 
-    /// <summary>If FIREFOX names that browser, it runs the tests instead, over WebDriver BiDi.</summary>
-    public static Task<IBrowser> LaunchAsync(IPlaywright playwright) => Environment.GetEnvironmentVariable("FIREFOX") is { Length: > 0 } firefox
-        ? playwright.Firefox.LaunchAsync(new BrowserTypeLaunchOptions { ExecutablePath = firefox, Channel = "moz-firefox", Headless = true })
-        : playwright.Chromium.LaunchAsync(new BrowserTypeLaunchOptions { ExecutablePath = FilePath, Args = Arguments, Headless = true });
+    public static Task<IBrowser> LaunchAsync(IPlaywright playwright) => playwright.Chromium.LaunchAsync(
+        new BrowserTypeLaunchOptions { ExecutablePath = FilePath, Args = Arguments, Headless = true });
 }
 
 /// <summary>A browser that runs, for pages of any number of dashboards.</summary>

@@ -70,6 +70,18 @@ public sealed class FalseClaimTests(DashboardFixture fixture) : DashboardTests(f
     }
 
     [BrowserFact]
+    public async Task A_message_that_its_receiver_dropped_is_lost()
+    {
+        const string call = """
+            m => {
+              const vote = outcome => [{ at: 1000, outcome, from: 'n1', to: 'n2', kind: 'request_vote', term: 2, index: 7, entries: 0, count: 1 }];
+              return m.pair(new Map([['n1', vote('sent')], ['n2', vote('dropped')]]), 1500).map(each => each.fate).join();
+            }
+            """;
+        Assert.Equal("lost", await CallAsync("consensus/pairing.js", call));
+    }
+
+    [BrowserFact]
     public async Task A_log_that_is_followed_shows_its_end_when_it_scrolls_into_view()
     {
         string log = NodeFiles.ConsoleLog(Cluster.Address("n3").DataDirectory);

@@ -171,15 +171,15 @@ public sealed class JobCauseTests(GuardedNode node) : IClassFixture<GuardedNode>
     {
         await Client.CreateQueueAsync(_queue, new QueuePolicy { Attempts = 1 });
         OutgoingMessage job = OutgoingMessage.Text("x");
-        IReadOnlyList<PublishAnswer> started =
-            await Client.StartJobsAsync(_queue, [job with { Id = "kiln-1" }, job with { Id = "b" }, job with { Key = $"{_queue}@2" }]);
+        await Client.StartJobsAsync(_queue, [job with { Id = "kiln-1" }, job with { Id = "b" }, job with { Key = $"{_queue}@2" }]);
         await DeadJobs.EndAsync(Client, _queue, 2, _ => "the kiln is cold");
         await Client.CancelFailedJobsAsync(_queue, default);
+        string generatedId = Assert.Single((await Client.GetJobsAsync(_queue)).Jobs).Id!;
 
         Assert.Equal(["kiln-1", "b"], await SearchAsync(Client, "kiln"));
         Assert.Equal(["b"], await SearchAsync(Client, $"{_queue}/b"));
-        Assert.Equal([started[2].Id], await SearchAsync(Client, $"{_queue}@2"));
-        Assert.Equal([started[2].Id], await SearchAsync(Client, started[2].Id!));
+        Assert.Equal([generatedId], await SearchAsync(Client, $"{_queue}@2"));
+        Assert.Equal([generatedId], await SearchAsync(Client, generatedId));
         Assert.Empty(await SearchAsync(Client, $"{_queue}@3"));
         Assert.Empty(await SearchAsync(Client, $"{_queue}[7]@0"));
         Assert.Empty(await SearchAsync(Client, new string('\u6f22', JobError.CharsMax)));
