@@ -35,6 +35,7 @@
         'Get-WiberNode'
         'Get-WiberQueueHistory'
         'Get-WiberQuota'
+        'Get-WiberRaftEvent'
         'Get-WiberSchedule'
         'Get-WiberService'
         'Get-WiberTime'

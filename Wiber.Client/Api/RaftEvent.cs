@@ -131,5 +131,5 @@ internal static class RaftEventKinds
 internal sealed record RaftState(
     bool IsPreCandidate, string? VotedFor, IReadOnlyList<LogTerm> Terms, long TimerMs, long TimeoutMs, string? CatchUp, long LastEvent);
 
-/// <summary>A term and its first entry that the log still holds.</summary>
+/// <summary>A term and its first known entry.</summary>
 internal sealed record LogTerm(long Term, long FirstIndex);

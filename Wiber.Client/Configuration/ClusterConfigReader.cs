@@ -64,7 +64,7 @@ internal static class ClusterConfigReader
         }
 
         string data = cluster.OptionalPath("data") ?? ".wiber";
-        RaftOptions raft = ReadRaft(root.OptionalTable("raft", ["election_timeout_ms", "heartbeat_ms"]));
+        RaftOptions raft = ReadRaft(root.OptionalTable("raft", ["election_timeout_ms", "heartbeat_ms", "quorum_check_ms"]));
         LogOptions log = ReadLog(
             root.OptionalTable("log", ["segment_bytes", "retention_bytes", "retention_ms", "reserve_bytes", "format"]));
         ClockOptions clock = ReadClock(root.OptionalTable(
@@ -231,6 +231,6 @@ internal static class ClusterConfigReader
                     + $"({raft.ElectionTimeoutMsMin} ms); otherwise one late heartbeat starts an election");
         }
 
-        return raft;
+        return raft with { QuorumCheckMs = section.OptionalInteger("quorum_check_ms", raft.ElectionTimeoutMsMin, TimeoutMsMax) };
     }
 }

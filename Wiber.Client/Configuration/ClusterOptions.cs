@@ -14,6 +14,9 @@ public sealed record RaftOptions
 
     /// <summary>Gets the interval at which an idle leader sends heartbeats. The default is 100.</summary>
     public int HeartbeatMs { get; init; } = 100;
+
+    /// <summary>The interval at which a leader checks that a majority has responded; null for <see cref="ElectionTimeoutMsMin"/>.</summary>
+    internal int? QuorumCheckMs { get; init; }
 }
 
 /// <summary>Specifies how the log is stored on disk (the <c>[log]</c> table).</summary>

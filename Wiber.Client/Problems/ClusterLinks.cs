@@ -19,11 +19,21 @@ internal sealed class ClusterLinks
     {
         _status = status;
         _members = members;
-        Center = answers.Where(answer => answer.Role == "leader").MaxBy(answer => answer.Term)
-            ?? answers.MaxBy(answer => answers.Count(other => AreInTouch(answer, other)));
+        Leader = answers.Where(answer => answer.Role == "leader").MaxBy(answer => answer.Term);
+        string[] voters = [.. members.Where(member => member.Role == "voter").Select(member => member.Id)];
+        bool HasMajority(NodeStatus node) => answers.Count(other => voters.Contains(other.Node) && AreInTouch(node, other)) > voters.Length / 2;
+        Center = Leader is null
+            ? answers.MaxBy(answer => answers.Count(other => AreInTouch(answer, other)))
+            : answers.Prepend(Leader).FirstOrDefault(HasMajority) ?? Leader;
     }
 
-    /// <summary>The leader; without one, the node that is in touch with most others. Null if no node answers.</summary>
+    /// <summary>The leader with the highest term, or null.</summary>
+    public NodeStatus? Leader { get; }
+
+    /// <summary>
+    /// The leader, unless only another node has links to a majority; without a leader, the node that is in touch with most others.
+    /// Null if no node answers.
+    /// </summary>
     public NodeStatus? Center { get; }
 
     /// <summary>Whether a node and <see cref="Center"/> reach each other; what nobody denies is taken for true.</summary>

@@ -20,6 +20,16 @@ internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)
             yield break;
         }
 
+        if (cluster.Links.Leader is { } stale && stale.Node != cluster.Links.Center?.Node)
+        {
+            yield return ClusterFinding.Error(
+                "Leader",
+                cluster.Name,
+                $"the leader {stale.Node} is isolated; an election is due",
+                "It cannot commit, but the other nodes have a majority. Check again after the election timeout.");
+            yield break;
+        }
+
         string[] leaders =
         [
             .. cluster.Responses.Where(node => node.Role == "leader").Select(node => $"{node.Node} in term {node.Term}"),

@@ -15,14 +15,16 @@ internal sealed class WorkCheck(ClusterSurvey cluster, IClusterAdvice advice)
         [.. CheckProblems(), .. CheckRetention(), .. CheckSchedules(), .. CheckConsumers(), .. CheckBackup()];
 
     /// <summary>Only the nodes that a token's clients connect to know that it is in use.</summary>
-    private IEnumerable<ClusterFinding> CheckProblems() => (cluster.Links.Center?.WorkProblems ?? [])
+    private NodeStatus? Reporter => cluster.Links.Leader ?? cluster.Links.Center;
+
+    private IEnumerable<ClusterFinding> CheckProblems() => (Reporter?.WorkProblems ?? [])
         .Union(cluster.Responses.SelectMany(node => node.WorkProblems ?? []).Where(problem => problem.Kind == WorkProblem.ExpiringToken))
         .Select(problem => WorkFindings.Of(problem, advice))
         .OfType<ClusterFinding>();
 
     /// <summary>Omits the names that <see cref="CheckProblems"/> reports with details.</summary>
     private IEnumerable<string> OmitDetailed(IReadOnlyList<string>? names, string kind) =>
-        (names ?? []).Except(cluster.Links.Center?.WorkProblems?.Where(each => each.Kind == kind).Select(each => each.Name) ?? []);
+        (names ?? []).Except(Reporter?.WorkProblems?.Where(each => each.Kind == kind).Select(each => each.Name) ?? []);
 
     private ClusterFinding[] CheckRetention() =>
     [
@@ -56,20 +58,20 @@ internal sealed class WorkCheck(ClusterSurvey cluster, IClusterAdvice advice)
     /// <summary>Each node scans its groups at its own time, so using the leader's lists keeps an entry from flapping.</summary>
     private ClusterFinding[] CheckConsumers() =>
     [
-        .. OmitDetailed(cluster.Links.Center?.FailingQueues, WorkProblem.FailingJobs).Select(queue => ClusterFinding.Warning(
+        .. OmitDetailed(Reporter?.FailingQueues, WorkProblem.FailingJobs).Select(queue => ClusterFinding.Warning(
             "Queue",
             queue,
             "the queue is failing: none of its recent attempts succeeded",
             "List its retrying and dead jobs to see their errors. Fix the cause, then retry or cancel them.")
             with { Kind = WorkFindings.JobsKind }),
-        .. (cluster.Links.Center?.UnattendedQueues ?? []).Select(queue => ClusterFinding.Warning(
+        .. (Reporter?.UnattendedQueues ?? []).Select(queue => ClusterFinding.Warning(
             "Queue",
             queue,
             "jobs are waiting, but the queue has no worker",
             "Start a worker. Pause the queue if the jobs should wait, or delete it if it is unused. "
                 + "To end jobs that wait too long, give the queue a deadline to start (--start-within, -StartWithin).")
             with { Kind = NoWorkerKind, IsTimed = true }),
-        .. OmitDetailed(cluster.Links.Center?.StuckGroups, WorkProblem.StalledGroup).Select(group => ClusterFinding.Warning(
+        .. OmitDetailed(Reporter?.StuckGroups, WorkProblem.StalledGroup).Select(group => ClusterFinding.Warning(
             "Group",
             group,
             "a message keeps failing and blocks its partition",

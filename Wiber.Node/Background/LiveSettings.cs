@@ -130,6 +130,7 @@ internal sealed class LiveSettings
         ("cluster.data", config.DataDirectory),
         ("raft.election_timeout_ms", (config.Raft.ElectionTimeoutMsMin, config.Raft.ElectionTimeoutMsMax)),
         ("raft.heartbeat_ms", config.Raft.HeartbeatMs),
+        ("raft.quorum_check_ms", config.Raft.QuorumCheckMs ?? 0),
         ("log.segment_bytes", config.Log.SegmentBytes),
         ("log.format", config.Log.Format),
         ("clock.sync_interval_ms", config.Clock.SyncIntervalMs),

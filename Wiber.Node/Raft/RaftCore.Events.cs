@@ -26,7 +26,7 @@ public sealed partial class RaftCore
         Role == Role.Leader ? (_ticksSinceQuorumCheck, QuorumCheckTicks) : (_ticksSinceHeard, _electionTimeoutTicks);
 
     /// <inheritdoc cref="RaftLog.LatestTerms"/>
-    internal TermStart[] LatestTerms => _log.LatestTerms;
+    internal IReadOnlyList<TermStart> LatestTerms => _log.LatestTerms;
 
     private void NoteRole(string reason)
     {
@@ -67,7 +67,7 @@ public sealed partial class RaftCore
             RaftEventKinds.Discard,
             Leader,
             $"discards {DescribeRange(from, LastIndex)} of {terms}",
-            $"not committed, and the log of {Leader?.Value ?? "the leader"} differs there");
+            $"uncommitted, and {Leader?.Value ?? "the leader"} has others");
         _events.Add(discard with
         {
             FirstIndex = (long)from.Value,
@@ -84,7 +84,7 @@ public sealed partial class RaftCore
             CatchUpSource = "entries";
             LogIndex last = LogIndex.Max(verified, request.CommitIndex);
             RaftEvent start = CreateEvent(
-                RaftEventKinds.CatchUp, Leader, $"catches up by {DescribeRange(first.Index, last)}", $"the log of {Leader} still has them");
+                RaftEventKinds.CatchUp, Leader, $"catches up by {DescribeRange(first.Index, last)}", $"its log is behind that of {Leader}");
             _events.Add(start with { FirstIndex = (long)first.Index.Value, LastIndex = (long)last.Value });
         }
 
@@ -109,7 +109,7 @@ public sealed partial class RaftCore
         {
             (_mayLag, CatchUpSource) = (true, "snapshot");
             RaftEvent start = CreateEvent(
-                RaftEventKinds.Snapshot, Leader, "catches up by a snapshot", $"the log of {Leader} no longer has the entries that it needs");
+                RaftEventKinds.Snapshot, Leader, "catches up by a snapshot", $"{Leader} has deleted the entries it needs");
             _events.Add(start with { LastIndex = (long)chunk.StateIndex.Value });
         }
     }

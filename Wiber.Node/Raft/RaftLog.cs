@@ -37,8 +37,27 @@ internal sealed class RaftLog
 
     public Term LastTerm => _terms.Count == 0 ? Previous.Term : _terms[^1].Term;
 
-    /// <summary>The last terms of the log, with their first entries.</summary>
-    public TermStart[] LatestTerms => [.. _terms.TakeLast(LatestTermsMax)];
+    /// <summary>The last terms with their first entries, including removed entries as far as their terms are known without a gap.</summary>
+    public IReadOnlyList<TermStart> LatestTerms
+    {
+        get
+        {
+            List<TermStart> starts = [.. _terms.TakeLast(LatestTermsMax)];
+            LogIndex first = PreviousIndex.Next;
+            for (int i = RemovedTerms.Ranges.Count - 1; i >= 0 && starts.Count < LatestTermsMax; i--)
+            {
+                TermRange removed = RemovedTerms.Ranges[i];
+                if (removed.First < first && removed.Last.Next >= first)
+                {
+                    starts.RemoveAll(start => start.Term == removed.Term);
+                    starts.Insert(0, new TermStart(removed.Term, removed.First));
+                    first = removed.First;
+                }
+            }
+
+            return starts;
+        }
+    }
 
     /// <summary>The header checksum of the last entry; the next one is chained to it.</summary>
     public uint LastChecksum { get; private set; }

@@ -75,6 +75,10 @@ public sealed class StartWiberClusterCommand : ClusterCommand
     [Parameter]
     public SwitchParameter Kafka { get; set; }
 
+    /// <summary>Writes long Raft timeouts to the cluster.toml of a new cluster, so that you can watch its elections.</summary>
+    [Parameter]
+    public SwitchParameter SlowMotion { get; set; }
+
     /// <summary>
     /// Specifies how long to wait for each node to start, and then for a leader, in seconds or as a duration such as 500ms or 2m.
     /// </summary>
@@ -158,6 +162,11 @@ public sealed class StartWiberClusterCommand : ClusterCommand
                 $"{config.FilePath} has no kafka_port for any node",
                 "Add a kafka_port, such as 9092, to each [[node]] table and restart the nodes, or omit -Kafka.",
                 config.FilePath);
+        }
+
+        if (SlowMotion)
+        {
+            Client.Lifecycle.SlowMotion.Apply(config);
         }
 
         ClusterStatus? status = null;

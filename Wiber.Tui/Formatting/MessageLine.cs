@@ -33,7 +33,11 @@ internal static class MessageLine
         string due = message.Topic == PlannedDelivery.WaitingTopic && PlannedDelivery.Find(message) is { } planned
             ? $"({planned.Topic} until {Format(planned.Time, isForTerminal)}) "
             : "";
-        string text = due + late + sender + MessageText.Payload(message);
+        string sent = isByTime && isForTerminal && message.CorrectedTimestamp - message.ClientTimestamp is { Ticks: not 0 } correction
+            ? string.Create(
+                CultureInfo.InvariantCulture, $"(sent {message.ClientTimestamp?.LocalDateTime:HH:mm:ss.fff}, corrected {correction.TotalSeconds:+0.###;-0.###}s) ")
+            : "";
+        string text = due + late + sent + sender + MessageText.Payload(message);
         return $"[{time}] {(isForTerminal ? TerminalText.Escape(text) : text)}";
     }
 

@@ -47,7 +47,7 @@ internal sealed class MonitorSession(ClusterConfig config, MonitorOptions option
         string? picture;
         try
         {
-            picture = RunScreen(effects, cancellationToken);
+            picture = RunScreen(effects, roster, cancellationToken);
         }
         finally
         {
@@ -72,7 +72,7 @@ internal sealed class MonitorSession(ClusterConfig config, MonitorOptions option
     }
 
     /// <summary>Everything that concerns the terminal happens here, on one thread; answers the last screen if it is wanted.</summary>
-    private string? RunScreen(EffectRunner effects, CancellationToken cancellationToken)
+    private string? RunScreen(EffectRunner effects, NodeRoster roster, CancellationToken cancellationToken)
     {
         Driver.SizeDetection = SizeDetectionMode.Polling;
         var look = new Look(options.UsesColor, options.IsAscii);
@@ -97,6 +97,7 @@ internal sealed class MonitorSession(ClusterConfig config, MonitorOptions option
                 app.Driver!.SetCursorNeedsUpdate(false);
                 loop.State = loop.State.Room == window.Room ? loop.State : loop.State with { Room = window.Room };
                 loop.TakeWaiting();
+                roster.ShowsTimers = loop.State is { ShowsRaft: true, Shown: null };
                 if (loop.State.IsOver || cancellationToken.IsCancellationRequested || _queue.Reader.Completion.IsCompleted)
                 {
                     app.RequestStop();

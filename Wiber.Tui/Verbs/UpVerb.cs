@@ -13,6 +13,7 @@ namespace Wiber.Tui.Verbs;
 internal static class UpVerb
 {
     private const string NewClusterOption = "--new-cluster";
+    private const string SlowMotionOption = "--slow-motion";
     private const string AcceptClusterOption = "--accept-cluster";
 
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(15);
@@ -36,6 +37,7 @@ internal static class UpVerb
             Examples:
               wiber up
               wiber up --monitor
+              wiber init && wiber up --slow-motion --monitor
               wiber up --web                 # then open http://localhost:8080
               wiber up --config /srv/wiber/cluster.toml
               wiber up --json | jq -r .leader
@@ -50,6 +52,10 @@ internal static class UpVerb
         verb.Options.Add(new Option<bool>(AcceptClusterOption)
         {
             Description = "Record the id of the running cluster in cluster.toml, as after a restore. It starts no nodes.",
+        });
+        verb.Options.Add(new Option<bool>(SlowMotionOption)
+        {
+            Description = "Write long Raft timeouts to the cluster.toml of a new cluster, so that you can watch its elections.",
         });
         GatewayPlace place = GatewayPlace.AddTo(verb);
         runner.Bind(verb, async context =>
@@ -90,6 +96,11 @@ internal static class UpVerb
     private static async Task<int> RunAsync(CommandContext context, bool requiresReadiness = false)
     {
         ClusterConfig config = context.LoadConfig();
+        if (context.Arguments.GetValue<bool>(SlowMotionOption))
+        {
+            SlowMotion.Apply(config);
+            config = context.LoadConfig();
+        }
 
         // Scripts pass a short --timeout for requests, which must not cut an election short.
         TimeSpan timeout = context.HasTimeout && context.Timeout > LeaderTimeout ? context.Timeout : LeaderTimeout;

@@ -53,26 +53,32 @@ function Save-View([string] $Name) {
     [IO.File]::WriteAllBytes("$pictures/$Name", [Convert]::FromBase64String((Invoke-Browser Page.captureScreenshot @{}).data))
 }
 
-# Kills the leader from the monitor, which saves its last screen when it exits.
-function Save-Failover([string] $Name) {
+# Plays the lab's stale leader on a cluster of its own. The monitor saves its last screen when it exits.
+function Save-StaleLeader([string] $Name) {
+    $lab = Start-WiberCluster -Ephemeral -SlowMotion -Timeout 60 -PassThru
     $terminal = '-u', '-S', "$folder/tmux"
-    $command = $cli + 'monitor', '--yes', '--picture', "$pictures/$Name"
-    tmux @terminal -f /dev/null new-session -d -x 120 -y 32 env LC_ALL=C.UTF-8 COLORTERM=truecolor @command ';' set remain-on-exit on
+    $command = $cli + 'monitor', '--yes', '--config', $lab.Config, '--picture', "$pictures/$Name"
+    tmux @terminal -f /dev/null new-session -d -x 120 -y 26 env LC_ALL=C.UTF-8 COLORTERM=truecolor @command ';' set remain-on-exit on
     try {
         $screen = { tmux @terminal capture-pane -p }
-        Wait-Text $screen '3/3 up'
-
-        # Its charts start empty.
-        Start-Sleep 30
-        tmux @terminal send-keys (Get-WiberNode | Where-Object Role -EQ Leader).Id.TrimStart('n') K
-        Wait-Text $screen 'leads in term \d+, .* after the kill'
-
-        # The chart then shows that publishing continues.
-        Start-Sleep 5
-        tmux @terminal send-keys q
+        Wait-Text $screen 'no problems'
+        1..5 | ForEach-Object { Send-WiberMessage chat "hello $_" }
+        $stale = Get-WiberNode | Where-Object Role -EQ Leader
+        tmux @terminal send-keys r $stale.Id.TrimStart('n') x
+        Wait-Text $screen 'isolated from'
+        1..3 | ForEach-Object { Send-WiberMessage chat "lost $_" -Acks Leader -Config $stale.Uri }
+        Wait-Text $screen 'each claim to be the leader'
+        $successor = Get-WiberNode | Where-Object { $_.Role -eq 'Leader' -and $_.Id -ne $stale.Id }
+        1..4 | ForEach-Object { Send-WiberMessage chat "kept $_" -Config $successor.Uri }
+        Wait-Text $screen '(\[2\] +){4}\[2\]'
+        Start-Sleep 2
+        tmux @terminal send-keys C-c
         Wait-Until { Get-Content "$pictures/$Name" -ErrorAction Ignore | Select-String '</svg>' } -For $Name
     }
-    finally { tmux @terminal kill-server }
+    finally {
+        tmux @terminal kill-server
+        Stop-WiberCluster -Config $lab.Config -Force
+    }
 }
 
 function Invoke-Night {
@@ -87,6 +93,8 @@ $pictures = (New-Item "$folder/pictures" -ItemType Directory).FullName
 $ownConfig, $processes, $cluster, $load = $env:WIBER_CONFIG, @(), $null, $null
 Push-Location $folder
 try {
+    Save-StaleLeader monitor.svg
+
     # Its long election timeout keeps a busy machine from filling the logs with elections.
     $cluster = Start-ScenarioCluster
     $env:WIBER_CONFIG = $cluster.Config
@@ -113,7 +121,7 @@ try {
     Set-Content bad ''
     Invoke-Night
 
-    # A steady load, so that the rates and the monitor's charts are not empty.
+    # A steady load, so that the rates are not empty.
     $load = Start-Pipeline $cluster.Config 'for ($order = 1; ; $order++) { Send-WiberMessage orders $order; Start-Sleep -Milliseconds 20 }'
     Wait-Until { Get-WiberTopic order* } -For 'the load'
     $options = '--headless --no-sandbox --disable-gpu --disable-background-networking --hide-scrollbars --remote-debugging-port=0'
@@ -136,13 +144,10 @@ try {
     Open-View overview 690 '3 jobs are dead'
     Save-View gateway.png
 
-    # The failover is the monitor's only problem, and the timeline needs all nodes again.
+    # The next picture must show only the dead jobs of its own queue.
     Remove-Item bad
     $null = Restart-WiberJob -Run nightly
     $null = Wait-WiberJob -Run nightly
-    Save-Failover monitor.svg
-    $null = Start-WiberCluster -Config $cluster.Config -Timeout 60
-    $null = Wait-WiberCluster -AllNodes
 
     # A worse night, after the pictures that show the guide's three dead jobs.
     $null = New-WiberQueue billing -Attempts 1

@@ -48,6 +48,7 @@ internal sealed class ReplicationServices
         ElectionTimeoutTicksMin = ToTicks(env.Settings.Cluster.Raft.ElectionTimeoutMsMin),
         ElectionTimeoutTicksMax = ToTicks(env.Settings.Cluster.Raft.ElectionTimeoutMsMax),
         HeartbeatTicks = ToTicks(env.Settings.Cluster.Raft.HeartbeatMs),
+        QuorumCheckTicks = env.Settings.Cluster.Raft.QuorumCheckMs is { } ms ? ToTicks(ms) : null,
         Random = env.Random,
         Now = clocks.Timestamps.NextTime,
         HasMessagesThrough = storage.Archiving.TryCover,

@@ -55,6 +55,12 @@ internal abstract record MonitorEvent
 
     public sealed record LogRead(string Node, IReadOnlyList<string> Lines) : MonitorEvent;
 
+    /// <summary>New events in a node's record.</summary>
+    public sealed record RaftEventsRead(IReadOnlyList<RaftEvent> Events) : MonitorEvent;
+
+    /// <summary>The wheel was turned over the replicated log; up is negative.</summary>
+    public sealed record RaftScrolled(int Events) : MonitorEvent;
+
     public sealed record ProblemsFound(IReadOnlyList<ClusterProblem> Problems) : MonitorEvent;
 
     /// <summary>How many messages all topics have had.</summary>

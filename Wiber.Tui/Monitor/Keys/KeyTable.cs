@@ -116,6 +116,7 @@ internal static class KeyTable
         new(Node, KeyScope.Logs, MonitorCommand.TransferLeader, "Make leader", "transfer leadership to the node", "lead", 'L'),
 
         new(Cluster, KeyScope.Anywhere, MonitorCommand.ShowProblems, "Problems", "list problems and their remedies", "problems", '!'),
+        new(Cluster, KeyScope.Logs, MonitorCommand.ToggleRaft, "Replicated log", "show Raft's logs, votes and timers", "raft", 'r'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseQueues, "Queues", "list queues and their jobs", "queues", 'Q'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.BrowseCauses, "Causes", "count failed jobs by their errors", null, 'E'),
         new(Cluster, KeyScope.Anywhere, MonitorCommand.FindJob, "Find job", "find a job by its ID, key or error", null, 'F'),
@@ -128,6 +129,7 @@ internal static class KeyTable
         new(Cluster, KeyScope.Logs, MonitorCommand.StartAll, "Start all nodes", "start all nodes (log view only)", null, 'U'),
         new(Cluster, KeyScope.Logs, MonitorCommand.StopAll, "Stop all nodes", "stop all nodes (log view only)", null, 'D'),
 
+        new(Logs, KeyScope.Logs, MonitorCommand.ToggleDetails, "Details", "show whole lines or only the story", "details", 'i'),
         new(Logs, KeyScope.Logs, MonitorCommand.ToggleFollow, "Follow", "pause or follow the selected log", "follow", ' '),
         new(Logs, KeyScope.Logs, MonitorCommand.Filter, "Filter", "show only matching lines", "filter", 'f'),
         new(Logs, KeyScope.Logs, MonitorCommand.Search, "Search", "highlight and count matches", "search", '/'),
@@ -229,7 +231,7 @@ internal static class KeyTable
     /// <summary>
     /// The keys worth a hint where: the way to all others and the way out, then those of this place, then those of all places.
     /// </summary>
-    public static IEnumerable<KeyBinding> Hints(KeyScope scope, bool isReadOnly) => All
+    public static IEnumerable<KeyBinding> Hints(KeyScope scope, bool isReadOnly, bool showsRaft = false) => All
         .Where(binding => binding.Hint is not null && (binding.Scope & scope) != 0 && binding.IsEnabled(isReadOnly))
         .OrderBy(binding => binding.Command switch
         {
@@ -237,7 +239,9 @@ internal static class KeyTable
             MonitorCommand.Leave => 1,
             MonitorCommand.Accept or MonitorCommand.Decline => 2,
 
-            // Views come before faults.
+            // Views come before faults, except where the faults are studied.
+            MonitorCommand.KillNode or MonitorCommand.StartNode or MonitorCommand.CutNode or MonitorCommand.HealNode
+                or MonitorCommand.TransferLeader when showsRaft => 2,
             _ when scope == KeyScope.Logs && binding.Section == Cluster => 2,
             _ => scope == KeyScope.Logs || (binding.Scope & KeyScope.Logs) == 0 ? 3 : 4,
         });

@@ -50,6 +50,8 @@ internal enum MonitorCommand
     ToggleWrap,
     ToggleTimestamps,
     ToggleZoom,
+    ToggleDetails,
+    ToggleRaft,
     Filter,
     Sort,
     ShowInternals,

@@ -54,7 +54,7 @@ internal static class KeyReducer
         MonitorCommand.CopyCmdlet => Copy(state, text => text.Cmdlet),
         MonitorCommand.SuspendMonitor => Step.Of(state, new Effect.SuspendMonitor()),
         MonitorCommand.Quit => state with { IsOver = true },
-        MonitorCommand.Leave => state.Pages.IsEmpty ? state with { IsOver = true } : Back(state),
+        MonitorCommand.Leave => state is { Pages.IsEmpty: true, ShowsRaft: false } ? state with { IsOver = true } : Back(state),
         MonitorCommand.Back when state.Top is FilterablePage { Filter.Length: > 0 } list => BrowseReducer.Filter(state, list, ""),
         MonitorCommand.Back when state.Top is TopicPage { FilterText.Length: > 0 } topic => BrowseReducer.Filter(state, topic, ""),
         MonitorCommand.Back => Back(state),
@@ -62,6 +62,8 @@ internal static class KeyReducer
         MonitorCommand.Decline or MonitorCommand.Cancel => EntryReducer.Cancel(state),
         MonitorCommand.Confirm when state.Top is CommandsPage { Count: > 0 } commands =>
             Run(state.Close(), commands.Commands[commands.Place].Command),
+        MonitorCommand.ToggleRaft => Step.Of(state with { ShowsRaft = !state.ShowsRaft, RaftBottom = null }, new Effect.PollNow()),
+        _ when state is { Top: null, ShowsRaft: true } => RaftReducer.Do(state, command),
         _ when state.Top is null => LogKeys.Do(state, command),
         _ => PageKeys.Do(state, command),
     };
@@ -79,6 +81,7 @@ internal static class KeyReducer
 
         return state switch
         {
+            { ShowsRaft: true } => state with { ShowsRaft = false },
             { LogSearch: not null } => state with { LogSearch = null },
             { LogFilter: not null } => state with { LogFilter = null },
             _ => state with { IsZoomed = false },

@@ -27,6 +27,7 @@ internal static class LogKeys
         MonitorCommand.ToggleWrap => state with { WrapsLines = !state.WrapsLines },
         MonitorCommand.ToggleTimestamps => state with { Timestamps = (TimestampForm)(((int)state.Timestamps + 1) % 3) },
         MonitorCommand.ToggleZoom => state with { IsZoomed = !state.IsZoomed },
+        MonitorCommand.ToggleDetails => state with { ShowsDetails = !state.ShowsDetails },
         MonitorCommand.Filter => state.Open(new LinePage(LinePurpose.FilterLogs, state.LogFilter ?? "")),
         MonitorCommand.Search => state.Open(new LinePage(LinePurpose.SearchLog, "")),
         MonitorCommand.SearchOlder => Search(state, -1),

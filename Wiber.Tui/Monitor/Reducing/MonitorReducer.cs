@@ -25,6 +25,8 @@ internal static class MonitorReducer
         MonitorEvent.MessageWritten written => EntryReducer.Publish(state, written),
         MonitorEvent.Ticked => StatusReducer.Tick(state),
         MonitorEvent.NodePolled polled => StatusReducer.Poll(state, polled),
+        MonitorEvent.RaftEventsRead read => read.Events.Aggregate(state, RaftReducer.Take),
+        MonitorEvent.RaftScrolled scrolled => RaftReducer.Scroll(state, scrolled.Events),
         MonitorEvent.NodesKnown known => RosterReducer.Know(state, known.Nodes),
         MonitorEvent.ProblemsFound found when state.Problems?.SequenceEqual(found.Problems) != true =>
             (state with { Problems = found.Problems })

@@ -31,8 +31,7 @@ internal static class StatusReducer
         next = TellRun(next, before, next.Find(polled.Node)!);
         next = TellIsolation(next, before, next.Find(polled.Node)!);
         next = TellSlowdown(next, before, next.Find(polled.Node)!);
-        next = ReportSkew(next, before, next.Find(polled.Node)!);
-        return NoticeLeader(next);
+        return ReportSkew(next, before, next.Find(polled.Node)!);
     }
 
     public static Step Tick(MonitorState state) => BrowseReducer.Refresh(NoteLatency(state));
@@ -45,17 +44,6 @@ internal static class StatusReducer
         return known.Count == 0 && state.Latencies.Count == 0
             ? state
             : state with { Latencies = known.Count > MessageRate.SamplesMax ? known.RemoveAt(0) : known };
-    }
-
-    private static MonitorState NoticeLeader(MonitorState state)
-    {
-        if (state.Leader is not { Status: { } leader })
-        {
-            return state;
-        }
-
-        (LeaderWatch watch, Note? news) = state.Leadership.Lead(leader, state.Now);
-        return news is null ? state : (state with { Leadership = watch }).TellLeader(news);
     }
 
     private static NodeState Apply(NodeState node, MonitorEvent.NodePolled polled, DateTimeOffset now)
@@ -76,7 +64,9 @@ internal static class StatusReducer
             ? run == NodeRunState.Down ? seen with { StartedAt = null, IsolatedFrom = "", Slowdown = null, ClockSkewMs = 0 } : seen
             : seen with
             {
-                Role = status.Role,
+                LastStatus = status,
+                AnsweredAt = now,
+                Role = status is { Role: "candidate", Raft.IsPreCandidate: true } ? "pre-candidate" : status.Role,
                 Term = status.Term,
                 CommitIndex = status.CommitIndex,
                 AppliedIndex = status.AppliedIndex,
@@ -151,7 +141,8 @@ internal static class StatusReducer
 
     private static MonitorState TellRun(MonitorState state, NodeState before, NodeState after)
     {
-        if (before.Run is null || before.Run == after.Run)
+        // What is done from here is told when it has ended.
+        if (before.Run is null || before.Run == after.Run || IsOurs(state, after))
         {
             return state;
         }
@@ -162,11 +153,13 @@ internal static class StatusReducer
             NodeRunState.Suspended => "is suspended",
             _ => "is up",
         };
-        // What is done from here is told when it has ended.
-        Tone tone = after.Run == NodeRunState.Up ? Tone.Good : Tone.Bad;
-        MonitorState told = IsOurs(state, after) ? state : state.Tell(tone, $"{after.Id} {what}");
-        return after.Run == NodeRunState.Up
-            ? told
-            : told with { Leadership = told.Leadership.Lose(after.Id, $"{after.Id} was seen to fail", state.Now) };
+        if (after.Run == NodeRunState.Up)
+        {
+            return state.Tell(Tone.Good, $"{after.Id} {what}");
+        }
+
+        // The other nodes can elect a leader between two polls of this one, and the cause must still come first.
+        Note? effect = state.Notes.Find(note => note.Event?.Peer == after.Id && note.Time >= before.AnsweredAt);
+        return state.Tell(new Note(effect?.Time ?? state.Now, Tone.Bad, $"{after.Id} {what}"), note => ReferenceEquals(note, effect));
     }
 }

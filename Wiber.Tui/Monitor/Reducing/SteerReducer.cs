@@ -142,11 +142,8 @@ internal static class SteerReducer
 
         if (command == MonitorCommand.TransferLeader)
         {
-            string? leader = state.Leader?.Id;
-            LeaderWatch watch = leader is null
-                ? begun.Leadership
-                : begun.Leadership.Lose(leader, $"the transfer from {leader}", state.Now);
-            return Step.Of(begun with { Leadership = watch }, new Effect.SteerNode(command, node.Id));
+            return Step.Of(
+                NoteLoss(begun, state.Leader, $"the transfer from {state.Leader?.Id}"), new Effect.SteerNode(command, node.Id));
         }
 
         (NodeActivity activity, string? cause) = command switch
@@ -163,9 +160,14 @@ internal static class SteerReducer
             _ => (NodeActivity.Suspending, "the suspension"),
         };
         MonitorState next = begun.With(node.Id, each => each with { Activity = activity });
-        next = cause is null
-            ? next
-            : next with { Leadership = next.Leadership.Lose(node.Id, $"{cause} of {node.Id}", state.Now) };
+        next = cause is null ? next : NoteLoss(next, node, $"{cause} of {node.Id}");
+
+        // If the leader has survived the fault, the next election has another cause.
+        next = activity is NodeActivity.Healing or NodeActivity.Resuming && node.Role == "leader" ? next with { LeaderLoss = null } : next;
         return Step.Of(next, new Effect.SteerNode(command, node.Id, activity == NodeActivity.Resuming));
     }
+
+    /// <summary>Starts to measure a failover if the node is the leader.</summary>
+    private static MonitorState NoteLoss(MonitorState state, NodeState? node, string cause) =>
+        node is { Term: { } term } && node.Id == state.Leader?.Id ? state with { LeaderLoss = new LeaderLoss(term, cause, state.Now) } : state;
 }

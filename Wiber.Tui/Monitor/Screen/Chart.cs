@@ -23,6 +23,8 @@ internal sealed class Chart(Look look, Func<MonitorState, string> title, Func<Mo
         ? $"p99 {ShortText.Ms(latency.P99Ms)} ms, p50 {ShortText.Ms(latency.P50Ms)}"
         : "no commits";
 
+    public bool IsEmpty(MonitorState state) => !values(state).Any(value => value > 0);
+
     protected override bool HasChanged(MonitorState before, MonitorState now) =>
         title(before) != title(now) || (!ReferenceEquals(values(before), values(now))
             && (values(before).Any(value => value > 0) || values(now).Any(value => value > 0)));

@@ -32,7 +32,10 @@ internal sealed class ClusterLine(Look look) : Panel(look)
     {
         NodeState? leader = state.Leader;
         long? term = leader?.Term ?? state.Nodes.Max(node => node.Term);
-        int up = state.Nodes.Count(node => node is { Answers: true, IsolatedFrom.Length: 0, HealthReason: null });
+        int up = state.Nodes.Count(node => node.Answers || node.HealthReason is not null);
+        int isolated = state.Nodes.Count(node => node is { Answers: true, IsolatedFrom.Length: > 0 });
+        int usable = state.Nodes.Count(node => node is { Answers: true, IsolatedFrom.Length: 0, HealthReason: null });
+        string faults = (isolated > 0 ? $", {isolated} isolated" : "") + (up > usable + isolated ? $", {up - usable - isolated} unhealthy" : "");
         return
         [
             new Cell(state.Cluster.IsReadOnly ? "READ-ONLY  " : "", Tone.Warning),
@@ -40,8 +43,8 @@ internal sealed class ClusterLine(Look look) : Panel(look)
             leader is null ? new Cell("no leader  ", Tone.Bad) : new Cell($"leader {leader.Id}  ", Tone.Good),
             new Cell($"term {ShortText.Of(term)}  "),
             new Cell(
-                string.Create(CultureInfo.InvariantCulture, $"{up}/{state.Nodes.Length} up"),
-                up == state.Nodes.Length ? Tone.Good : state.Margin.HasMajority ? Tone.Warning : Tone.Bad),
+                string.Create(CultureInfo.InvariantCulture, $"{up}/{state.Nodes.Length} up{faults}"),
+                usable == state.Nodes.Length ? Tone.Good : state.Margin.HasMajority ? Tone.Warning : Tone.Bad),
             new Cell(up > 0 && !state.Margin.HasMajority ? "  no majority: data may be stale" : "", Tone.Bad),
         ];
     }

@@ -14,16 +14,16 @@ internal sealed class KeyBar(Look look) : Panel(look)
     public event Action<MonitorCommand>? Chosen;
 
     protected override bool HasChanged(MonitorState before, MonitorState now) =>
-        (before.Scope, before.Top is null) != (now.Scope, now.Top is null);
+        (before.Scope, before.Top is null, before.ShowsRaft) != (now.Scope, now.Top is null, now.ShowsRaft);
 
     protected override void Draw(MonitorState state)
     {
         _places.Clear();
         int column = 0;
-        foreach (KeyBinding binding in KeyTable.Hints(state.Scope, state.Cluster.IsReadOnly))
+        foreach (KeyBinding binding in KeyTable.Hints(state.Scope, state.Cluster.IsReadOnly, state.ShowsRaft))
         {
             string key = binding.Keys[0].ToString();
-            string hint = binding.Command == MonitorCommand.Leave && state.Top is not null ? "back" : binding.Hint!;
+            string hint = binding.Command == MonitorCommand.Leave && (state.Top is not null || state.ShowsRaft) ? "back" : binding.Hint!;
             if (column + key.Length + hint.Length + 1 > Viewport.Width)
             {
                 break;

@@ -41,7 +41,7 @@ internal sealed class LogPane(Look look) : Panel(look)
         (NodeState old, NodeState node) = (before.Nodes[_index], now.Nodes[_index]);
         return node.Log.End != _end
             || (old.Id, old.LogView, old.LogColumn, old.Run, old.IsLeader) != (node.Id, node.LogView, node.LogColumn, node.Run, node.IsLeader)
-            || (old.Term, before.Focus, before.IsZoomed) != (node.Term, now.Focus, now.IsZoomed)
+            || (old.Term, before.Focus, before.IsLogBrief) != (node.Term, now.Focus, now.IsLogBrief)
             || (before.LogFilter, before.LogSearch, before.WrapsLines, before.Timestamps)
                 != (now.LogFilter, now.LogSearch, now.WrapsLines, now.Timestamps);
     }
@@ -70,7 +70,8 @@ internal sealed class LogPane(Look look) : Panel(look)
 
         if (rows.Count == 0)
         {
-            Write(left, 1, node.Log.End == 0 ? "no log yet" : $"no line contains \"{state.LogFilter}\"", Tone.Faint);
+            string empty = state.LogFilter is null ? "i shows the details" : $"no line contains \"{state.LogFilter}\"";
+            Write(left, 1, node.Log.End == 0 ? "no log yet" : empty, Tone.Faint);
         }
     }
 
@@ -117,8 +118,8 @@ internal sealed class LogPane(Look look) : Panel(look)
         long number = LogSearch.Find(node.Log, state.LogFilter, node.LogView.BottomOf(node.Log), -1);
         while (number >= 0 && rows.Count < height && width > 0)
         {
-            IReadOnlyList<LogRow> line =
-                state.IsLogBrief && node.Log.IsRepeat(number) ? [] : LogRow.Of(node.Log[number], state, node.LogColumn, width);
+            bool isHidden = state.IsLogBrief && (node.Log[number].Story is null || node.Log.IsRepeat(number));
+            IReadOnlyList<LogRow> line = isHidden ? [] : LogRow.Of(node.Log[number], state, node.LogColumn, width);
             for (int i = line.Count - 1; i >= 0 && rows.Count < height; i--)
             {
                 rows.Add(line[i]);

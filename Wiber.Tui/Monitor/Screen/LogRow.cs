@@ -10,6 +10,7 @@ namespace Wiber.Tui.Monitor.Screen;
 internal readonly record struct LogRow(string Text, int TimeLength, Tone Tone)
 {
     private const int Indent = 2;
+    private const int StoryRowsMax = 2;
 
     /// <summary>A line as rows of at most so many columns.</summary>
     public static IReadOnlyList<LogRow> Of(LogLine line, MonitorState state, int skippedColumns, int width)
@@ -23,7 +24,7 @@ internal readonly record struct LogRow(string Text, int TimeLength, Tone Tone)
 
         // Nearly all lines are of level INF; it says nothing.
         string level = line.Level is "" or "INF" ? "" : line.Level + " ";
-        string text = (state.IsLogBrief ? line.Brief : null) ?? (level + line.Text);
+        string text = (state.IsLogBrief ? line.Story : null) ?? (level + line.Text);
         Tone tone = ToneOf(line);
         if (!state.WrapsLines)
         {
@@ -31,6 +32,11 @@ internal readonly record struct LogRow(string Text, int TimeLength, Tone Tone)
         }
 
         IReadOnlyList<string> pieces = TextColumns.Wrap(time + text, width, Indent);
+        if (state.IsLogBrief && pieces.Count > StoryRowsMax)
+        {
+            pieces = [pieces[0], TextColumns.Truncate($"{pieces[1]} {pieces[2].TrimStart()}", Math.Max(2, width))];
+        }
+
         return [.. pieces.Select((piece, i) => new LogRow(piece, i == 0 ? Math.Min(time.Length, piece.Length) : 0, tone))];
     }
 

@@ -41,6 +41,9 @@ internal sealed class Look
 
     public string Pointer => IsAscii ? ">" : "▶";
 
+    /// <summary>The elapsed and the remaining part of a timer.</summary>
+    public (char Full, char Empty) Gauge => IsAscii ? ('#', '.') : ('█', '░');
+
     public string PlusMinus => IsAscii ? "+-" : "±";
 
     public Attribute Of(Tone tone, bool isReversed = false)

@@ -15,6 +15,7 @@ namespace Wiber.Tui.Monitor.Screen;
 internal sealed class MonitorWindow : Runnable
 {
     private const int LogRowsMin = 5;
+    private const int ChartColumnsMin = 14;
 
     /// <summary>Alt+Enter as terminals send it that do not know the keyboard protocol of kitty: Enter is Ctrl+M there.</summary>
     private static readonly Key OldAltEnter = Key.M.WithCtrl.WithAlt;
@@ -27,6 +28,7 @@ internal sealed class MonitorWindow : Runnable
     private readonly Chart _latency;
     private readonly ProblemLines _problems;
     private readonly LogPanes _logs;
+    private readonly RaftPanel _raft;
     private readonly PagePanel _page;
     private readonly EventLines _events;
     private readonly KeyBar _keys;
@@ -41,29 +43,25 @@ internal sealed class MonitorWindow : Runnable
         (_look, _tell) = (look, tell);
         void Run(MonitorCommand command) => tell(new MonitorEvent.Commanded(command));
         _cluster = new ClusterLine(look) { X = MainMenu.Width, Width = Dim.Fill(), Height = 1 };
-        _nodes = new Grid(look, isRow: false) { Y = 1, Width = Dim.Percent(60) };
-        _rate = new Chart(look, Chart.RateTitle, state => state.Rate.PerSecond)
-        {
-            X = Pos.Right(_nodes) + 1, Y = 1, Width = Dim.Percent(20) - 1, Height = Dim.Height(_nodes),
-        };
-        _latency = new Chart(look, Chart.LatencyTitle, state => state.Latencies)
-        {
-            X = Pos.Right(_rate) + 1, Y = 1, Width = Dim.Fill(), Height = Dim.Height(_nodes),
-        };
+        _nodes = new Grid(look, isRow: false) { Y = 1, Width = Dim.Fill() };
+        _rate = new Chart(look, Chart.RateTitle, state => state.Rate.PerSecond) { Y = 1, Height = Dim.Height(_nodes) };
+        _latency = new Chart(look, Chart.LatencyTitle, state => state.Latencies) { Y = 1, Height = Dim.Height(_nodes) };
         _problems = new ProblemLines(look) { Y = Pos.Bottom(_nodes), Width = Dim.Fill() };
         _logs = new LogPanes(look) { Width = Dim.Fill() };
+        _raft = new RaftPanel(look) { Width = Dim.Fill(), Visible = false };
         _page = new PagePanel(look) { Width = Dim.Fill(), Visible = false };
         _events = new EventLines(look) { Width = Dim.Fill() };
         _keys = new KeyBar(look) { Y = Pos.AnchorEnd(1), Width = Dim.Fill(), Height = 1 };
         _nodes.Chosen += (row, _) => tell(new MonitorEvent.NodeChosen(row));
         _logs.Chosen += node => tell(new MonitorEvent.NodeChosen(node));
         _logs.Wheeled += (node, lines) => tell(new MonitorEvent.LogScrolled(node, lines));
+        _raft.Wheeled += events => tell(new MonitorEvent.RaftScrolled(events));
         _page.Rows.Chosen += (row, isOpened) => tell(new MonitorEvent.RowChosen(row, isOpened));
         _page.Rows.Wheeled += rows => tell(new MonitorEvent.PageScrolled(rows));
         _page.Lines.Wheeled += rows => tell(new MonitorEvent.PageScrolled(rows));
         _keys.Chosen += Run;
         _problems.Chosen += () => Run(MonitorCommand.ShowProblems);
-        Add(_cluster, _nodes, _rate, _latency, _problems, _logs, _page, _events, _keys);
+        Add(_cluster, _nodes, _rate, _latency, _problems, _logs, _raft, _page, _events, _keys);
     }
 
     /// <summary>Adds the menus. They are many views, and nobody misses them in the first frame.</summary>
@@ -85,7 +83,7 @@ internal sealed class MonitorWindow : Runnable
         MonitorState? before = _state;
         _state = state;
         if (before is null || !ReferenceEquals(before.Pages, state.Pages) || before.Nodes.Length != state.Nodes.Length
-            || before.Problems?.Count != state.Problems?.Count)
+            || (before.Problems?.Count, before.ShowsRaft) != (state.Problems?.Count, state.ShowsRaft))
         {
             Arrange(state);
             _menu?.Show(state);
@@ -94,6 +92,7 @@ internal sealed class MonitorWindow : Runnable
         if (before is null || before.Nodes != state.Nodes || before.Now.Second != state.Now.Second
             || (before.Focus, before.ShowsSelectedNode) != (state.Focus, state.ShowsSelectedNode))
         {
+            PlaceCharts(state);
             _nodes.Show(NodeTable.Of(_look, state), state.Focus);
         }
 
@@ -106,6 +105,10 @@ internal sealed class MonitorWindow : Runnable
         if (state.Shown is { } page)
         {
             _page.Show(state, page);
+        }
+        else if (state.ShowsRaft)
+        {
+            _raft.Show(state);
         }
         else
         {
@@ -156,6 +159,23 @@ internal sealed class MonitorWindow : Runnable
         if (_state is { } state)
         {
             Arrange(state);
+            PlaceCharts(state);
+        }
+    }
+
+    /// <summary>The charts get up to a fifth of the width each, but only what the table can spare. An empty one gives way first.</summary>
+    private void PlaceCharts(MonitorState state)
+    {
+        int spare = Frame.Width - NodeTable.MeasureEssentials(_look, state);
+        Chart[] charts = [_rate, _latency];
+        Chart[] shown = spare >= 2 * ChartColumnsMin ? charts : [.. charts.Where(chart => !chart.IsEmpty(state)).Take(spare / ChartColumnsMin)];
+        int width = Math.Max(ChartColumnsMin, Math.Min(Frame.Width / 5, spare / Math.Max(1, shown.Length)));
+        _nodes.Width = Frame.Width - (shown.Length * width);
+        foreach (Chart chart in charts)
+        {
+            chart.Visible = shown.Contains(chart);
+            chart.X = Frame.Width - ((shown.Length - Array.IndexOf(shown, chart)) * width) + 1;
+            chart.Width = width - 1;
         }
     }
 
@@ -192,9 +212,10 @@ internal sealed class MonitorWindow : Runnable
         _events.Y = Pos.AnchorEnd(1 + eventRows);
         _events.Height = eventRows;
         _page.Visible = state.Shown is not null;
-        _logs.Visible = !_page.Visible;
-        _logs.Y = _page.Y = Pos.Bottom(_problems);
-        _logs.Height = _page.Height = Dim.Fill(bottom);
+        _raft.Visible = !_page.Visible && state.ShowsRaft;
+        _logs.Visible = !_page.Visible && !state.ShowsRaft;
+        _logs.Y = _raft.Y = _page.Y = Pos.Bottom(_problems);
+        _logs.Height = _raft.Height = _page.Height = Dim.Fill(bottom);
     }
 
     protected override void Dispose(bool disposing)

@@ -11,13 +11,21 @@ internal static class NodeTable
 {
     private static readonly GridColumn[] Columns =
     [
-        new("NODE"), new("STATE"), new("ROLE"), new("TERM", true), new("COMMIT", true, 1), new("APPLIED", true, 4),
-        new("LAG", true), new("DISK", true, 3), new("CLOCK MS", true, 2), new("UPTIME", true, 2), new("PID", true, 1),
-        new("URL", false, 5),
+        new("NODE"), new("STATE"), new("ROLE"), new("TERM", true), new("COMMIT", true), new("APPLIED", true, 5),
+        new("LAG", true), new("DISK", true, 4), new("CLOCK MS", true, 1), new("UPTIME", true, 3), new("PID", true, 2),
+        new("URL", false, 6),
     ];
 
     public static GridRows Of(Look look, MonitorState state) =>
         new(Columns, state.Nodes.Length, index => Row(look, state, state.Nodes[index], index));
+
+    /// <summary>The width of the columns that matter more than the charts: those up to the clock.</summary>
+    public static int MeasureEssentials(Look look, MonitorState state)
+    {
+        Cell[][] rows = [.. state.Nodes.Select((node, index) => Row(look, state, node, index))];
+        return Columns.Index().Where(column => column.Item.Rank <= 1).Sum(
+            column => 1 + Math.Max(column.Item.Title.Length, rows.Max(row => TextColumns.Width(row[column.Index].Text))));
+    }
 
     private static Cell[] Row(Look look, MonitorState state, NodeState node, int index)
     {

@@ -19,6 +19,7 @@ namespace Wiber.Tui.Monitor.Sources;
 /// <param name="signal">Raised when it is to be looked at at once.</param>
 /// <param name="time">The clock.</param>
 /// <param name="heard">Told of every answer.</param>
+/// <param name="showsTimers">Whether the election timers are on the screen, which needs more frequent polls.</param>
 internal sealed class NodePoller(
     NodeConfig node,
     NodeProcess? process,
@@ -26,9 +27,11 @@ internal sealed class NodePoller(
     EventQueue queue,
     PollSignal signal,
     TimeProvider time,
-    Action<NodeStatus> heard)
+    Action<NodeStatus> heard,
+    Func<bool> showsTimers)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan TimersInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan QuietInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan IntervalMax = TimeSpan.FromSeconds(4);
 
@@ -37,6 +40,7 @@ internal sealed class NodePoller(
 
     private TimeSpan _patience = Interval;
     private long _lastQuestion;
+    private long _lastEvent;
     private string? _told;
     private bool _hasResponded;
     private bool _isUnusable;
@@ -60,12 +64,32 @@ internal sealed class NodePoller(
                 ? null
                 : await AskAsync(state, cancellationToken);
             await queue.PostAsync(new MonitorEvent.NodePolled(node.Id, state, status, _isUnusable), cancellationToken);
+            if (status?.Raft is { } raft && raft.LastEvent != _lastEvent)
+            {
+                await ReadEventsAsync(cancellationToken);
+            }
+
             (NodeProcessState, string?, long?, long?) now = (state, status?.Role, status?.Term, status?.AppliedIndex);
 
             // An action raises the signal, and an election can follow it.
-            same = now == seen && !isRaised ? same + 1 : 0;
+            same = now == seen && !isRaised && !showsTimers() ? same + 1 : 0;
             seen = now;
-            isRaised = await signal.WaitAsync(same < QuietLooks ? Interval : QuietInterval, cancellationToken);
+            TimeSpan interval = same < QuietLooks ? Interval : QuietInterval;
+            isRaised = await signal.WaitAsync(showsTimers() ? TimersInterval : interval, cancellationToken);
+        }
+    }
+
+    private async Task ReadEventsAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            RaftEventList list = await client.GetRaftEventsAsync(node.ClientUri, _lastEvent, cancellationToken);
+            _lastEvent = list.Next;
+            await queue.PostAsync(new MonitorEvent.RaftEventsRead(list.Events), cancellationToken);
+        }
+        catch (WiberApiException)
+        {
+            // The next poll reports the node's state, and reads from the same position.
         }
     }
 

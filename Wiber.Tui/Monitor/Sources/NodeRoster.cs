@@ -34,6 +34,9 @@ internal sealed class NodeRoster(
     /// <summary>cluster.toml as it was when it could be read last.</summary>
     public ClusterConfig Config => _config;
 
+    /// <summary>Whether the election timers are on the screen.</summary>
+    public bool ShowsTimers { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>Looks at all nodes at once.</summary>
     public void PollNow()
     {
@@ -171,7 +174,7 @@ internal sealed class NodeRoster(
     {
         bool isConfigured = _config.FindNode(node.Id) is not null;
         NodeProcess? process = isConfigured ? new NodeProcess(_config, node) : null;
-        yield return new NodePoller(node, process, client, queue, signal, time, NoteMembers).RunAsync;
+        yield return new NodePoller(node, process, client, queue, signal, time, NoteMembers, () => ShowsTimers).RunAsync;
         if (isConfigured)
         {
             yield return new LogSource(node, client, queue).RunAsync;

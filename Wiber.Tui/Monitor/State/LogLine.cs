@@ -16,6 +16,9 @@ internal sealed record LogLine(DateTimeOffset? Time, string Level, string Text)
     /// <summary>The summary of a line in the format <c>summary | details</c>, or null if the line has no details.</summary>
     public string? Brief { get; } = Text.Split(" | ", 2) is [var summary, _] ? summary : null;
 
+    /// <summary>The line in a few words, or null if the panes omit it by default.</summary>
+    public string? Story { get; private init; }
+
     /// <summary>Takes a line apart: <c>2026-11-21T18:40:29.457535Z INF n1: [n1] text</c>.</summary>
     /// <param name="node">Whose log it is: its name is not repeated in every line.</param>
     /// <param name="line">The line.</param>
@@ -41,8 +44,9 @@ internal sealed record LogLine(DateTimeOffset? Time, string Level, string Text)
         }
 
         string text = TerminalText.Escape(rest);
-        return new LogLine(
+        var whole = new LogLine(
             time, level, kept.Length == line.Length ? text : $"{text}... (+{line.Length - kept.Length} characters)");
+        return whole with { Story = LogStory.Of(node, whole) };
     }
 
     private static string Without(string prefix, string text) =>

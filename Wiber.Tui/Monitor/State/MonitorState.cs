@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Wiber.Client.Api;
 using Wiber.Client.Diagnostics;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Actions;
@@ -28,7 +29,20 @@ internal sealed record MonitorState
 
     public DateTimeOffset Now { get; init; }
 
-    public LeaderWatch Leadership { get; init; } = LeaderWatch.Unknown;
+    /// <summary>The action of this monitor that has taken the leader away, until the next leader is elected.</summary>
+    public LeaderLoss? LeaderLoss { get; init; }
+
+    /// <summary>The latest events in the records of all nodes, by time.</summary>
+    public ImmutableList<RaftEvent> RaftEvents { get; init; } = [];
+
+    /// <summary>Whether the replicated log is shown instead of the log panes. The node keys work in both.</summary>
+    public bool ShowsRaft { get; init; }
+
+    /// <summary>The last of <see cref="RaftEvents"/> that is shown; null follows the end.</summary>
+    public RaftEvent? RaftBottom { get; init; }
+
+    /// <summary>Whether the log panes show every line in full.</summary>
+    public bool ShowsDetails { get; init; }
 
     /// <summary>Follows each poll of a node, so that a prompt is more current than <see cref="Problems"/>.</summary>
     public ClusterMargin Margin { get; init; } = ClusterMargin.Of([]);
@@ -90,8 +104,8 @@ internal sealed record MonitorState
 
     public KeyScope Scope => Top?.Scope ?? KeyScope.Logs;
 
-    /// <summary>Whether log lines are shortened and repeats hidden. A filter or a search must show the text that it matched.</summary>
-    public bool IsLogBrief => !IsZoomed && LogFilter is null && LogSearch is null;
+    /// <summary>Whether the panes show only the story of each node. A filter or a search must show the text that it matched.</summary>
+    public bool IsLogBrief => !ShowsDetails && !IsZoomed && LogFilter is null && LogSearch is null;
 
     public NodeState Focused => Nodes[Focus];
 
@@ -159,22 +173,31 @@ internal sealed record MonitorState
 
     public MonitorState Tell(Tone tone, string text) => Tell(new Note(Now, tone, text));
 
-    public MonitorState Tell(Note note)
+    /// <summary>Adds a note before the first one that it precedes, or else at the end.</summary>
+    public MonitorState Tell(Note note, Predicate<Note>? precedes = null)
     {
-        ImmutableList<Note> notes = Notes.Add(note);
+        int next = precedes is null ? -1 : Notes.FindIndex(precedes);
+        ImmutableList<Note> notes = Notes.Insert(next < 0 ? Notes.Count : next, note);
         return this with { Notes = notes.Count > NotesMax ? notes.RemoveAt(0) : notes };
     }
 
     /// <summary>Tells what is done from here, as the lines that do the same from a shell.</summary>
     public MonitorState Tell(CommandText text) =>
         (this with { LastCommand = text }).Tell(Tone.Accent, ActionText.Line($"{text.Shell}   {text.Cmdlet}"));
-
-    /// <summary>Tells of a new leader, if there is one.</summary>
-    public MonitorState TellLeader(Note? news) => news is null ? this : Tell(news) with { LeaderNote = news };
 }
 
 /// <summary>Something that happened, for the event line.</summary>
-internal sealed record Note(DateTimeOffset Time, Tone Tone, string Text);
+internal sealed record Note(DateTimeOffset Time, Tone Tone, string Text)
+{
+    /// <summary>The recorded event that it reports, or null.</summary>
+    public RaftEvent? Event { get; init; }
+}
+
+/// <summary>The start of a failover that the monitor has caused.</summary>
+/// <param name="Term">The term of the leader that was taken away.</param>
+/// <param name="Cause">Such as <c>the kill of n1</c>.</param>
+/// <param name="Time">When the action began.</param>
+internal sealed record LeaderLoss(long Term, string Cause, DateTimeOffset Time);
 
 /// <summary>What an event comes to: the next state, and what is to be done outside of it.</summary>
 internal readonly record struct Step(MonitorState State, ImmutableArray<Effect> Effects)

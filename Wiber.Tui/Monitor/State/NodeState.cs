@@ -25,6 +25,12 @@ internal sealed record NodeState
     /// <summary>The response to the last poll, or null.</summary>
     public NodeStatus? Status { get; init; }
 
+    /// <summary>The last response, which still describes the log of a node that is down.</summary>
+    public NodeStatus? LastStatus { get; init; }
+
+    /// <summary>When <see cref="LastStatus"/> arrived.</summary>
+    public DateTimeOffset AnsweredAt { get; init; }
+
     public string? Role { get; init; }
 
     public long? Term { get; init; }

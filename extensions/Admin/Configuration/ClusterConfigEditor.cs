@@ -66,26 +66,41 @@ internal static class ClusterConfigEditor
     internal static void SetId(string path, string id) => Edit(path, text => WithClusterKey(text, path, "id", id));
 
     /// <summary>Returns the text of a valid cluster.toml with another value for a key of <c>[cluster]</c>.</summary>
-    internal static string WithClusterKey(string text, string path, string key, string value)
+    internal static string WithClusterKey(string text, string path, string key, string value) => WithKey(text, path, "cluster", key, value);
+
+    /// <summary>Sets the timers of <c>[raft]</c>.</summary>
+    internal static void SetRaft(string path, RaftOptions raft) => Edit(path, text =>
     {
-        ConfigKey[] cluster = [.. ConfigSyntax.Parse(text, path)["cluster"]];
-        if (cluster.Select(each => each.Find(key)).FirstOrDefault(each => each is not null) is { } existing)
+        text = WithKey(text, path, "raft", "quorum_check_ms", raft.QuorumCheckMs ?? raft.ElectionTimeoutMsMin);
+        text = WithKey(text, path, "raft", "heartbeat_ms", raft.HeartbeatMs);
+        return WithKey(text, path, "raft", "election_timeout_ms", new[] { raft.ElectionTimeoutMsMin, raft.ElectionTimeoutMsMax });
+    });
+
+    /// <summary>Returns the text of a valid cluster.toml with another data directory.</summary>
+    internal static string WithDataDirectory(string text, string path, string dataDirectory) => WithClusterKey(text, path, "data", dataDirectory);
+
+    private static string WithKey(string text, string path, string name, string key, object value)
+    {
+        ConfigKey[] table = [.. ConfigSyntax.Parse(text, path)[name]];
+        if (table.Length == 0)
+        {
+            return InsertLines(text, text.Length, ClusterConfigWriter.FormatTable($"[{name}]", (key, value)));
+        }
+
+        if (table.Select(each => each.Find(key)).FirstOrDefault(each => each is not null) is { } existing)
         {
             return ReplaceValue(text, existing, value);
         }
 
         string setting = ClusterConfigWriter.FormatSetting(key, value);
-        SourceSpan span = cluster[0].Syntax.Span;
-        return cluster[0].Value switch
+        SourceSpan span = table[0].Syntax.Span;
+        return table[0].Value switch
         {
             TableSyntax => InsertLines(text, EndOfLine(text, span.Offset), setting),
             InlineTableSyntax => text.Insert(span.Offset + 1, $" {setting.TrimEnd()},"),
-            _ => InsertLines(text, EndOfLine(text, span.End.Offset), $"cluster.{setting}"),
+            _ => InsertLines(text, EndOfLine(text, span.End.Offset), $"{name}.{setting}"),
         };
     }
-
-    /// <summary>Returns the text of a valid cluster.toml with another data directory.</summary>
-    internal static string WithDataDirectory(string text, string path, string dataDirectory) => WithClusterKey(text, path, "data", dataDirectory);
 
     private static ClusterConfigEdit Edit(string path, Func<string, string> change)
     {
@@ -116,8 +131,8 @@ internal static class ClusterConfigEditor
         : throw new ClusterConfigException(
             path, node.Line, "node", "the nodes are not written as [[node]] tables, so the file cannot be updated automatically; edit it by hand");
 
-    private static string ReplaceValue(string text, ConfigKey key, string value) =>
-        text.Remove(key.Syntax.Span.Offset, key.Syntax.Span.Length).Insert(key.Syntax.Span.Offset, new StringValueSyntax(value).ToString());
+    private static string ReplaceValue(string text, ConfigKey key, object value) =>
+        text.Remove(key.Syntax.Span.Offset, key.Syntax.Span.Length).Insert(key.Syntax.Span.Offset, ClusterConfigWriter.ToSyntax(value).ToString());
 
     /// <summary>Inserts at the end of a line, with the file's line endings. The last line of a file may lack its own.</summary>
     private static string InsertLines(string text, int offset, string lines)

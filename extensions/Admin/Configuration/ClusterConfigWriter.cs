@@ -59,7 +59,9 @@ internal static class ClusterConfigWriter
         $"\n{header}\n" + string.Concat(settings.Where(each => each.Value is not null).Select(each => FormatSetting(each.Key, each.Value!)));
 
     /// <summary>Returns the line of a setting, with its line feed.</summary>
-    internal static string FormatSetting(string key, object value) => new KeyValueSyntax(key, value switch
+    internal static string FormatSetting(string key, object value) => new KeyValueSyntax(key, ToSyntax(value)).ToString();
+
+    internal static ValueSyntax ToSyntax(object value) => value switch
     {
         string text => new StringValueSyntax(text),
         bool flag => new BooleanValueSyntax(flag),
@@ -67,7 +69,7 @@ internal static class ClusterConfigWriter
         long number => new IntegerValueSyntax(number),
         int[] numbers => new ArraySyntax(numbers),
         _ => new ArraySyntax((string[])value),
-    }).ToString();
+    };
 
     /// <summary>Omits the optional tables that have only default values.</summary>
     private static IEnumerable<string> FormatTables(ClusterConfig config)
@@ -76,7 +78,8 @@ internal static class ClusterConfigWriter
         yield return FormatTable(
             "[raft]",
             ("election_timeout_ms", new[] { config.Raft.ElectionTimeoutMsMin, config.Raft.ElectionTimeoutMsMax }),
-            ("heartbeat_ms", config.Raft.HeartbeatMs));
+            ("heartbeat_ms", config.Raft.HeartbeatMs),
+            ("quorum_check_ms", config.Raft.QuorumCheckMs));
         if (config.Log != new LogOptions())
         {
             yield return FormatTable(

@@ -31,7 +31,7 @@ public sealed class RemoteManagementTests(ITestOutputHelper output)
         string? next = null;
         await TestCluster.WaitUntilAsync(
             async () => (next = (await cluster.GetStatusAsync(others[0]))?.Leader) is not null && next != leader, "a new leader");
-        await tmux.ShowsAsync("2/3 up", screen => others.All(id => PaneShows(screen, id, $"LEADER -> {next}")));
+        await tmux.ShowsAsync("2/3 up", screen => others.All(id => PaneShows(screen, id, id == next ? "leader, term" : $"follows {next}")));
         await cluster.Node(leader).StartAsync();
         await cluster.WaitUntilHealthyAsync();
 

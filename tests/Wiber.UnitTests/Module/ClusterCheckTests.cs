@@ -320,6 +320,21 @@ public sealed class ClusterCheckTests
         Assert.Equal("Restart-WiberNode n1", found.RecommendedAction);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_isolated_leader_leaves_the_others_a_majority(bool isInjected)
+    {
+        NodeAnswer[] nodes = Three();
+        nodes[0] = isInjected ? nodes[0] with { IsolatedFrom = ["n2", "n3"] } : nodes[0] with { Unreached = "n2 n3" };
+
+        WiberFinding[] bad = Bad(nodes);
+
+        Assert.Equal("the leader n1 is isolated; an election is due", bad[0].Message);
+        Assert.Equal("n1", Assert.Single(bad, finding => finding.Check == "Node").Target);
+        Assert.Equal("one more node failure would stop the cluster", Assert.Single(bad, finding => finding.Check == "Margin").Message);
+    }
+
     [Fact]
     public void Nodes_that_are_up_and_apart_are_no_majority()
     {

@@ -28,8 +28,21 @@ public sealed class LogTests
     [InlineData("   at Some.Stack.Trace()")]
     public void A_line_of_another_kind_is_kept_as_it_is(string text)
     {
-        Assert.Equal(new LogLine(null, "", text), LogLine.Parse("n1", text));
+        LogLine line = LogLine.Parse("n1", text);
+
+        Assert.Equal((null, "", text, text), (line.Time, line.Level, line.Text, line.Story));
     }
+
+    [Theory]
+    [InlineData("WRN", "CLOCK -> holdover (term 1) | wall clock 0 ms from cluster time", null)]
+    [InlineData("INF", "CONTACT: n2: last heartbeat 3 ms ago", null)]
+    [InlineData("INF", "VERSION -> raised the cluster version to 10", null)]
+    [InlineData("INF", "LEADER -> n1 (term 2) | at 127.0.0.1:9101", null)]
+    [InlineData("INF", "LEADER -> n2 (term 2) | at 127.0.0.1:9102", "follows n2 in term 2")]
+    [InlineData("INF", "VOTE: refuses n3 a pre-vote: it still hears n2", "refuses n3 a pre-vote: it still hears n2")]
+    [InlineData("WRN", "CLOCK: the wall clock jumped by 1m", "WRN CLOCK: the wall clock jumped by 1m")]
+    public void The_story_has_roles_votes_and_faults(string level, string text, string? story) =>
+        Assert.Equal(story, LogLine.Parse("n1", $"2026-11-21T18:40:29.457535Z {level} n1: [n1] {text}").Story);
 
     [Fact]
     public void A_line_of_a_megabyte_is_cut_and_says_so()

@@ -82,9 +82,7 @@ internal sealed class SampleCluster
         Dictionary<string, long>? matches = null,
         NodeSlowdown? slowdown = null,
         string? health = null,
-        long clockSkewMs = 0,
-        int? electedMsAgo = null,
-        long? electionMs = null) => Happen(
+        long clockSkewMs = 0) => Happen(
         new MonitorEvent.NodePolled(node, new NodeProcessState(NodeRunState.Up, 4_000 + node[1]), new NodeStatus
         {
             Node = node,
@@ -93,8 +91,6 @@ internal sealed class SampleCluster
             CommitIndex = commit,
             AppliedIndex = applied,
             UptimeMs = 192_000,
-            ElectedAt = electedMsAgo is { } ago ? Now.AddMilliseconds(-ago) : null,
-            ElectionMs = electionMs,
             CommitLatency = role != "leader"
                 ? null
                 : new CommitLatency { P50Ms = 0.914, P99Ms = 12.34, Count = 420, WindowMs = 10_000 },
@@ -119,6 +115,19 @@ internal sealed class SampleCluster
             },
         }));
 
+    /// <summary>A node's record has a new election.</summary>
+    public SampleCluster Elected(string node, long term, int msAgo = 0, string cause = "lost connection to n1") => Happen(
+        new MonitorEvent.RaftEventsRead([new RaftEvent
+        {
+            TimeMs = Now.ToUnixTimeMilliseconds() - msAgo,
+            Node = node,
+            Kind = "leader",
+            Term = term,
+            Peer = term == 1 ? null : "n1",
+            Text = $"leads in term {term}",
+            Reason = cause,
+        }]));
+
     public SampleCluster Down(string node) =>
         Happen(new MonitorEvent.NodePolled(node, new NodeProcessState(NodeRunState.Down, null), null));
 
@@ -130,6 +139,7 @@ internal sealed class SampleCluster
     public static SampleCluster Running(bool asksFirst = true, bool isReadOnly = false)
     {
         var cluster = new SampleCluster(3, asksFirst, isReadOnly);
+        cluster.Elected("n1", 1, cause: "bootstrapping the cluster");
         cluster.Up("n1", "leader", 1).Up("n2", "follower", 1).Up("n3", "follower", 1, applied: 4_709).Happen(new MonitorEvent.ProblemsFound([]));
         foreach (string node in new[] { "n1", "n2", "n3" })
         {
@@ -137,7 +147,7 @@ internal sealed class SampleCluster
             cluster.Log(node, "log recovered: last index 4710, term 1, applied 4710, 0 torn bytes cut");
         }
 
-        cluster.Log("n1", "STATE -> LEADER (term 1): won the election with 2 of 3 votes");
+        cluster.Log("n1", "STATE -> LEADER (term 1): elected by n1, n2");
         cluster.Log("n2", "LEADER -> n1 (term 1) | at 127.0.0.1:9101");
         cluster.Log("n3", "LEADER -> n1 (term 1) | at 127.0.0.1:9101");
         string time = cluster.Now.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ss.ffffff", System.Globalization.CultureInfo.InvariantCulture);

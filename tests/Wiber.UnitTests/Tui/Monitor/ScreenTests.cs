@@ -21,15 +21,16 @@ public sealed class ScreenTests
         ["failover"] = cluster => cluster
             .Press('K').Read().Press('y')
             .After(120).Down("n1").Happen(new MonitorEvent.ActionEnded("n1", "n1 killed", false))
-            .After(30).Log("n3", "STATE -> PRE-CANDIDATE (term 1): the leader's connection broke")
-            .After(64).Log("n3", "STATE -> LEADER (term 2): won the election with 2 of 3 votes")
-            .After(10).Up("n3", "leader", 2, electedMsAgo: 10, electionMs: 64).Up("n2", "follower", 2),
+            .After(30).Log("n3", "STATE -> PRE-CANDIDATE (term 1): lost connection to n1")
+            .After(64).Log("n3", "STATE -> LEADER (term 2): elected by n2, n3")
+            .After(10).Up("n3", "leader", 2).Elected("n3", 2, msAgo: 10).Up("n2", "follower", 2),
         ["down"] = cluster => cluster.Down("n1").Down("n2").Down("n3"),
         ["cut"] = cluster => cluster
             .Press('x').Read().Press('y')
             .After(40).Happen(new MonitorEvent.ActionEnded("n1", "n1 is isolated from n2,n3", false))
-            .After(400).Log("n2", "STATE -> LEADER (term 2): won the election with 2 of 3 votes")
-            .After(300).Up("n1", "follower", 1, isolatedFrom: ["n2", "n3"]).Up("n2", "leader", 2, electedMsAgo: 300).Up("n3", "follower", 2),
+            .After(400).Log("n2", "STATE -> LEADER (term 2): elected by n2, n3")
+            .After(300).Up("n1", "follower", 1, isolatedFrom: ["n2", "n3"]).Up("n2", "leader", 2).Up("n3", "follower", 2)
+            .Elected("n2", 2, msAgo: 300, cause: "no heartbeat from n1"),
         ["joined"] = cluster => cluster
             .Happen(new MonitorEvent.NodesKnown([.. new[] { "n1", "n2", "n3", "n4" }.Select(
                 id => new KnownNode(id, new Uri($"http://127.0.0.1:910{id[1]}"), IsConfigured: true))]))
@@ -65,9 +66,11 @@ public sealed class ScreenTests
                 "n2 is unreachable | at http://127.0.0.1:10102/: Connection refused",
                 "n2 is connected | at http://127.0.0.1:10102/",
                 "n2 is unreachable | at http://127.0.0.1:10102/: Connection refused")
-            .After(30).Log("n3", "STATE -> LEADER (term 2): won the election with 2 of 3 votes")
+            .After(30).Log("n3", "STATE -> LEADER (term 2): elected by n2, n3")
             .After(20).Happen(new MonitorEvent.Told("an event that overtook the log"))
-            .Up("n1", "follower", 2).Up("n2", "follower", 2).Up("n3", "leader", 2, electedMsAgo: 20),
+            .Up("n1", "follower", 2).Up("n2", "follower", 2).Up("n3", "leader", 2).Elected("n3", 2, msAgo: 20),
+        ["details"] = cluster => cluster.Press('i'),
+        ["older-nodes"] = cluster => cluster.Press('r').Down("n3"),
         ["events"] = cluster => cluster.Press('e'),
         ["zoomed-and-filtered"] = cluster => cluster.Press('3', KeyCode.Enter, 'f').Write("leader").Press('T', '/').Write("n1"),
         ["cut-lines"] = cluster => cluster

@@ -105,35 +105,35 @@ public sealed class SteeringTests
     public void A_change_of_the_leader_is_told_with_how_long_it_took()
     {
         SampleCluster cluster = SampleCluster.Running(asksFirst: false).Press('1', 'K')
-            .After(500).Up("n3", "leader", 2, electedMsAgo: 286, electionMs: 64);
+            .After(500).Elected("n3", 2, msAgo: 286);
 
-        Assert.Equal("n3 leads in term 2, 214 ms after the kill of n1 (election 64 ms)", cluster.State.Notes[^1].Text);
+        Assert.Equal("n3 leads in term 2, 214 ms after the kill of n1: lost connection to n1", cluster.State.Notes[^1].Text);
     }
 
     [Fact]
     public void A_leader_that_is_killed_right_after_the_start_is_told_about_too()
     {
         SampleCluster cluster = new SampleCluster(asksFirst: false).Up("n1", "leader", 1).Press('K')
-            .After(200).Up("n2", "leader", 2, electedMsAgo: 0);
+            .Elected("n1", 1).After(200).Elected("n2", 2);
 
-        Assert.Equal("n2 leads in term 2, 200 ms after the kill of n1", cluster.State.Notes[^1].Text);
+        Assert.Equal("n2 leads in term 2, 200 ms after the kill of n1: lost connection to n1", cluster.State.Notes[^1].Text);
     }
 
     [Fact]
-    public void A_failover_to_a_leader_without_an_election_time_is_estimated()
+    public void A_failure_that_is_noticed_after_the_election_is_listed_before_it()
     {
-        SampleCluster cluster = SampleCluster.Running(asksFirst: false).Press('K').Down("n1")
-            .After(2_500).Up("n2", "leader", 2);
+        SampleCluster cluster = SampleCluster.Running().Elected("n2", 2, msAgo: 300).After(200).Down("n1");
 
-        Assert.Equal("n2 leads in term 2, about 2500 ms after the kill of n1", cluster.State.Notes[^1].Text);
+        Assert.Equal(["n1 is down", "n2 leads in term 2: lost connection to n1"], cluster.State.Notes.TakeLast(2).Select(note => note.Text));
     }
 
     [Fact]
-    public void A_failure_that_is_noticed_after_the_election_is_not_measured()
+    public void Earlier_elections_are_listed_by_time_whichever_record_is_read_first()
     {
-        SampleCluster cluster = SampleCluster.Running().Down("n1").Up("n2", "leader", 2, electedMsAgo: 300, electionMs: 4);
+        SampleCluster cluster = new SampleCluster().Elected("n1", 3, msAgo: 100).Elected("n2", 2, msAgo: 900);
 
-        Assert.Equal("n2 leads in term 2 (election 4 ms)", cluster.State.Notes[^1].Text);
+        Assert.Equal([2, 3], cluster.State.Notes.Select(note => note.Event!.Term));
+        Assert.Equal(3, cluster.State.LeaderNote!.Event!.Term);
     }
 
     [Fact]
@@ -182,8 +182,8 @@ public sealed class SteeringTests
         Assert.Equal(("wiber cut n1", "Disconnect-WiberNode n1"), Texts(cluster));
         cluster.After(10).Happen(new MonitorEvent.ActionEnded("n1", "n1 is isolated from n2,n3", false))
             .After(10).Up("n1", "leader", 1, isolatedFrom: ["n2", "n3"])
-            .After(500).Up("n2", "leader", 2, electedMsAgo: 0);
-        Assert.Equal("n2 leads in term 2, 520 ms after the isolation of n1", cluster.State.Notes[^1].Text);
+            .After(500).Elected("n2", 2, cause: "no heartbeat from n1");
+        Assert.Equal("n2 leads in term 2, 520 ms after the isolation of n1: no heartbeat from n1", cluster.State.Notes[^1].Text);
 
         // The cut was told when it was made; that it is seen afterwards is no news.
         Assert.Single(cluster.State.Notes, note => note.Text.Contains("isolated from", StringComparison.Ordinal));

@@ -48,11 +48,11 @@ public sealed class WindowTests
         screen.Click("3 n3");
         Assert.Equal("n3", screen.Cluster.State.Focused.Id);
 
-        screen.Click("S stop").Click("No (n)");
+        screen.Click("K kill").Click("No (n)");
         Assert.Null(screen.Cluster.State.Top);
-        screen.Click("S stop").Cluster.Read();
+        screen.Click("K kill").Cluster.Read();
         screen.Click("Yes (y)");
-        Assert.Contains(new Effect.SteerNode(MonitorCommand.StopNode, "n3"), screen.Cluster.Effects);
+        Assert.Contains(new Effect.SteerNode(MonitorCommand.KillNode, "n3"), screen.Cluster.Effects);
 
         screen.Click("2 n2 ──");
         Assert.Equal("n2", screen.Cluster.State.Focused.Id);
