@@ -114,7 +114,14 @@ internal sealed class RaftPanel(Look look) : Panel(look)
     {
         int bottom = RaftReducer.FindBottom(state);
         WriteHead(headRow, "Why", state.RaftBottom is null ? "" : $"{state.RaftEvents.Count - 1 - bottom} below", isChosen: false);
-        int height = Viewport.Height - headRow - 1;
+
+        // The monitor's own events follow, and without a rule they would seem to continue this list.
+        int height = Viewport.Height - headRow - 2;
+        if (height >= 0)
+        {
+            WriteHead(Viewport.Height - 1, "Latest", "", isChosen: false);
+        }
+
         var rows = new List<(string Time, Cell Line)>();
         for (int i = bottom; i >= 0 && rows.Count < height && Viewport.Width > 2 * TimeColumns; i--)
         {
