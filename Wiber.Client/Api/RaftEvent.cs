@@ -124,7 +124,7 @@ internal static class RaftEventKinds
 /// <param name="IsPreCandidate">Whether a node with the role <c>candidate</c> has not raised its term yet.</param>
 /// <param name="VotedFor">The node's vote in its term.</param>
 /// <param name="Terms">The latest terms of the log, oldest first.</param>
-/// <param name="TimerMs">The time on the election timer; on a leader, the time since the last quorum check.</param>
+/// <param name="TimerMs">The time on the election timer; on a leader, the time since its last successful quorum check.</param>
 /// <param name="TimeoutMs">The value at which the timer expires.</param>
 /// <param name="CatchUp"><c>entries</c> or <c>snapshot</c> while the node catches up.</param>
 /// <param name="LastEvent">The sequence number of the latest <see cref="RaftEvent"/>.</param>

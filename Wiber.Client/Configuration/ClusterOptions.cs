@@ -15,7 +15,7 @@ public sealed record RaftOptions
     /// <summary>Gets the interval at which an idle leader sends heartbeats. The default is 100.</summary>
     public int HeartbeatMs { get; init; } = 100;
 
-    /// <summary>The interval at which a leader checks that a majority has responded; null for <see cref="ElectionTimeoutMsMin"/>.</summary>
+    /// <summary>How long a leader remains one without responses from a majority; null for <see cref="ElectionTimeoutMsMin"/>.</summary>
     internal int? QuorumCheckMs { get; init; }
 }
 

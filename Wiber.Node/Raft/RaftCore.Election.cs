@@ -41,15 +41,15 @@ public sealed partial class RaftCore
             return;
         }
 
+        string reason = $"lost connection to {peer}";
         if (!MayCampaign)
         {
-            ForgetLeader();
+            ForgetLeader(reason);
             return;
         }
 
         Leader = null;
         FailForwardedReads();
-        string reason = $"lost connection to {peer}";
 
         // The others may notice a moment later and still hold to the leader, so a refusal is no reason to wait for a whole
         // timeout. The pause keeps the order of ranks.
@@ -181,7 +181,7 @@ public sealed partial class RaftCore
             : VotedFor is null || VotedFor == from;
         if (!isFree)
         {
-            return VotedFor is { } voted ? $"it voted for {voted} in term {CurrentTerm}" : $"it is already in term {CurrentTerm}";
+            return VotedFor is { } voted ? $"{Self} voted for {voted} in term {CurrentTerm}" : $"{Self} is already in term {CurrentTerm}";
         }
 
         if (!request.IsLeaderTransfer && HasLeaderLease())
@@ -249,6 +249,7 @@ public sealed partial class RaftCore
         _hurriedTries = 0;
         _ticksSinceHeartbeat = 0;
         _ticksSinceQuorumCheck = 0;
+        _ticksWithoutQuorum = 0;
         _isFirstPeriod = true;
         _uncommittedBytes = 0;
         _followers = [];
@@ -264,12 +265,12 @@ public sealed partial class RaftCore
     }
 
     /// <summary>A node that may not campaign can only wait for the next leader.</summary>
-    private void ForgetLeader()
+    private void ForgetLeader(string reason)
     {
         ResetElectionTimer();
         if (Leader is not null)
         {
-            BecomeFollower(CurrentTerm, null, DescribeTimeout());
+            BecomeFollower(CurrentTerm, null, reason);
         }
 
         FailForwardedReads();
@@ -278,11 +279,11 @@ public sealed partial class RaftCore
     private string DescribeTimeout() => (Leader, Role) switch
     {
         ({ } leader, _) => $"no heartbeat from {leader}",
-        (_, Role.Follower) => "no leader is known",
-        _ => "no majority voted",
+        (_, Role.Follower) => "no leader was known",
+        _ => "no majority agreed",
     };
 
-    private string DescribeLease() => Role == Role.Leader ? "it is the leader" : $"it still hears {Leader}";
+    private string DescribeLease() => Role == Role.Leader ? $"{Self} is the leader" : $"{Self} still hears {Leader}";
 
     /// <summary>This node heard from a leader so recently that no majority can want another one.</summary>
     private bool HasLeaderLease() =>

@@ -8,6 +8,7 @@ public sealed partial class RaftCore
     private readonly List<RaftEvent> _events = [];
 
     private NodeId? _lastLeader;
+    private Term _notedTerm;
 
     /// <summary>The reason why this node has had no leader since it last knew one.</summary>
     private string? _electionCause;
@@ -23,7 +24,7 @@ public sealed partial class RaftCore
 
     /// <summary>The election timer, or a leader's timer of check-quorum. For status only.</summary>
     internal (int Ticks, int TimeoutTicks) Timer =>
-        Role == Role.Leader ? (_ticksSinceQuorumCheck, QuorumCheckTicks) : (_ticksSinceHeard, _electionTimeoutTicks);
+        Role == Role.Leader ? (_ticksWithoutQuorum + _ticksSinceQuorumCheck, QuorumCheckTicks) : (_ticksSinceHeard, _electionTimeoutTicks);
 
     /// <inheritdoc cref="RaftLog.LatestTerms"/>
     internal IReadOnlyList<TermStart> LatestTerms => _log.LatestTerms;
@@ -31,18 +32,20 @@ public sealed partial class RaftCore
     private void NoteRole(string reason)
     {
         _roleChanges.Add(new RoleChange(Role, CurrentTerm, Leader, reason));
+        bool wasLeader = _lastLeader == Self && _electionCause is null;
         (string kind, string text) = Role switch
         {
             Role.PreCandidate => (RaftEventKinds.PreCandidate, $"starts a pre-vote for term {CurrentTerm.Next}"),
             Role.Candidate => (RaftEventKinds.Candidate, $"requests votes in term {CurrentTerm}"),
             Role.Leader => (RaftEventKinds.Leader, $"leads in term {CurrentTerm}"),
+            _ when wasLeader => (RaftEventKinds.Follower, Leader is null ? "steps down" : $"steps down and follows {Leader}"),
             _ when Leader is not null => (RaftEventKinds.Follower, $"follows {Leader} in term {CurrentTerm}"),
-            _ when _lastLeader == Self && _electionCause is null => (RaftEventKinds.Follower, "steps down"),
+            _ when CurrentTerm > _notedTerm => (RaftEventKinds.Follower, $"adopts term {CurrentTerm}"),
             _ => (RaftEventKinds.Follower, $"has no leader in term {CurrentTerm}"),
         };
         _events.Add(CreateEvent(kind, _lastLeader, text, Role == Role.Leader ? $"{_electionCause}; {reason}" : reason));
         _electionCause = Leader is null ? _electionCause ?? reason : null;
-        _lastLeader = Leader ?? _lastLeader;
+        (_lastLeader, _notedTerm) = (Leader ?? _lastLeader, CurrentTerm);
         (_mayLag, CatchUpSource) = (true, null);
     }
 
@@ -67,7 +70,7 @@ public sealed partial class RaftCore
             RaftEventKinds.Discard,
             Leader,
             $"discards {DescribeRange(from, LastIndex)} of {terms}",
-            $"uncommitted, and {Leader?.Value ?? "the leader"} has others");
+            $"uncommitted; conflict with {Leader?.Value ?? "the leader"}");
         _events.Add(discard with
         {
             FirstIndex = (long)from.Value,
@@ -79,12 +82,12 @@ public sealed partial class RaftCore
     /// <summary>A follower that may lag has accepted a request, so its log matches the leader's up to the request's last entry.</summary>
     private void NoteCatchUp(AppendEntries request, LogIndex verified)
     {
-        if (CatchUpSource is null && request.Entries is [var first, ..] && first.Index <= request.CommitIndex)
+        if (CatchUpSource != "entries" && !IsStateMissing && request.Entries is [var first, ..] && first.Index <= request.CommitIndex)
         {
             CatchUpSource = "entries";
             LogIndex last = LogIndex.Max(verified, request.CommitIndex);
             RaftEvent start = CreateEvent(
-                RaftEventKinds.CatchUp, Leader, $"catches up by {DescribeRange(first.Index, last)}", $"its log is behind that of {Leader}");
+                RaftEventKinds.CatchUp, Leader, $"catches up on {DescribeRange(first.Index, last)}", $"its log is behind that of {Leader}");
             _events.Add(start with { FirstIndex = (long)first.Index.Value, LastIndex = (long)last.Value });
         }
 
@@ -103,13 +106,13 @@ public sealed partial class RaftCore
         (_mayLag, CatchUpSource) = (false, null);
     }
 
-    private void NoteSnapshot(SnapshotChunk chunk)
+    private void NoteSnapshot(SnapshotChunk chunk, bool hasLog)
     {
         if (CatchUpSource != "snapshot")
         {
             (_mayLag, CatchUpSource) = (true, "snapshot");
-            RaftEvent start = CreateEvent(
-                RaftEventKinds.Snapshot, Leader, "catches up by a snapshot", $"{Leader} has deleted the entries it needs");
+            string reason = hasLog ? "its state store lacks entries that it has deleted" : $"{Leader} has deleted the entries it needs";
+            RaftEvent start = CreateEvent(RaftEventKinds.Snapshot, Leader, "catches up by a snapshot", reason);
             _events.Add(start with { LastIndex = (long)chunk.StateIndex.Value });
         }
     }

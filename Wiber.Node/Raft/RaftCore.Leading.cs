@@ -7,6 +7,7 @@ public sealed partial class RaftCore
     private LogIndex _firstIndexOfTerm;
     private int _ticksSinceHeartbeat;
     private int _ticksSinceQuorumCheck;
+    private int _ticksWithoutQuorum;
     private bool _isFirstPeriod;
     private long _uncommittedBytes;
 
@@ -151,13 +152,14 @@ public sealed partial class RaftCore
         DemoteReverted();
         TickJoiners();
         TickSnapshots();
-        if (++_ticksSinceQuorumCheck >= QuorumCheckTicks)
+        if (++_ticksSinceQuorumCheck >= _options.ElectionTimeoutTicksMin)
         {
             _ticksSinceQuorumCheck = 0;
             _isFirstPeriod = false;
             bool hasQuorum = ReachedByMajority(1, follower => follower.IsActive ? 1UL : 0) == 1;
             Array.ForEach(_followers, follower => follower.EndPeriod());
-            if (!hasQuorum && !Has(RaftDefects.NoCheckQuorum))
+            _ticksWithoutQuorum = hasQuorum ? 0 : _ticksWithoutQuorum + _options.ElectionTimeoutTicksMin;
+            if (_ticksWithoutQuorum >= QuorumCheckTicks && !Has(RaftDefects.NoCheckQuorum))
             {
                 Resign("no majority responds");
                 return;
@@ -195,7 +197,7 @@ public sealed partial class RaftCore
 
         return IsTransferring || _leaderTick + _options.HeartbeatTicks - _transitTick >= _options.TransitTicksMax
             ? 1
-            : Math.Min(_options.HeartbeatTicks - _ticksSinceHeartbeat, QuorumCheckTicks - _ticksSinceQuorumCheck);
+            : Math.Min(_options.HeartbeatTicks - _ticksSinceHeartbeat, _options.ElectionTimeoutTicksMin - _ticksSinceQuorumCheck);
     }
 
     private void SendHeartbeats()

@@ -173,7 +173,7 @@ public sealed partial class RaftCore
             return;
         }
 
-        NoteSnapshot(chunk);
+        NoteSnapshot(chunk, hasLog);
         LogIndex stateIndexMin = LogIndex.Max(PreviousIndex, SupersededIndex);
         if (hasLog && chunk.StateIndex < stateIndexMin)
         {

@@ -34,7 +34,7 @@ public sealed partial class RaftCore
         _foundsBehind = state.RestoredTo;
         Invariant.Require(_foundsBehind == LogIndex.Zero || (_foundsBehind == _log.LastIndex && Membership.IsUnknown));
         Invariant.Require(state.HardState.Term >= _log.LastTerm);
-        CurrentTerm = state.HardState.Term;
+        CurrentTerm = _notedTerm = state.HardState.Term;
         VotedFor = state.HardState.VotedFor;
         CommitIndex = _log.PreviousIndex;
         _durableIndex = _log.LastIndex;
@@ -90,7 +90,7 @@ public sealed partial class RaftCore
         }
         else
         {
-            ForgetLeader();
+            ForgetLeader(DescribeTimeout());
         }
     }
 
@@ -250,7 +250,7 @@ public sealed partial class RaftCore
                 Send(from, new InstallSnapshotReply(CurrentTerm, request.Chunk.SnapshotId, 0, LogIndex.Zero));
                 break;
             case RequestVote request:
-                NoteVote(from, request, $"it is already in term {CurrentTerm}");
+                NoteVote(from, request, $"{Self} is already in term {CurrentTerm}");
                 Send(from, new RequestVoteReply(CurrentTerm, false, request.IsPreVote));
                 break;
         }

@@ -49,7 +49,7 @@ internal sealed class RaftLog
                 TermRange removed = RemovedTerms.Ranges[i];
                 if (removed.First < first && removed.Last.Next >= first)
                 {
-                    starts.RemoveAll(start => start.Term == removed.Term);
+                    starts.RemoveRange(0, starts is [var next, ..] && next.Term == removed.Term ? 1 : 0);
                     starts.Insert(0, new TermStart(removed.Term, removed.First));
                     first = removed.First;
                 }

@@ -18,7 +18,7 @@ public sealed record RaftOptions
 
     public required int HeartbeatTicks { get; init; }
 
-    /// <summary>The period of check-quorum, if it is not the minimum election timeout. No guarantee depends on it.</summary>
+    /// <summary>How long a leader may fail check-quorum before it resigns; by default, one period. No guarantee depends on it.</summary>
     public int? QuorumCheckTicks { get; init; }
 
     /// <summary>Source of election timeouts, given from outside so that a simulation can repeat itself.</summary>

@@ -304,7 +304,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
                 (false, false) => reader.ReadAsync(start, token),
                 (false, true) => reader.ReadOrderedAsync(start, token),
             },
-            message => isByTime ? new Time.WiberOrderedMessage(message, AsJson, connection.ConfigOrAddresses) : Show(message, connection));
+            message => isByTime ? new WiberOrderedMessage(message, AsJson, connection.ConfigOrAddresses) : Show(message, connection));
     }
 
     private bool ShouldConsume() =>

@@ -16,8 +16,8 @@ namespace Wiber.PowerShell.Nodes;
 /// Shows why each leader was elected.
 /// </example>
 /// <example>
-/// <code>Get-WiberRaftEvent -Kind discard | ForEach-Object Entries</code>
-/// Lists the uncommitted entries that the nodes have discarded, with their messages.
+/// <code>Get-WiberRaftEvent | Select-Object -Last 3 | Format-List</code>
+/// Shows the latest events in full. The Entries of a discard are the uncommitted entries, with their messages.
 /// </example>
 [Cmdlet(VerbsCommon.Get, "WiberRaftEvent")]
 [OutputType(typeof(RaftEvent))]

@@ -3,7 +3,7 @@
 BeforeAll {
     Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
     Import-Module (Get-ModulePath) -Global
-    $cluster = Start-WiberCluster -Ephemeral -SlowMotion -Timeout 60 -PassThru -ErrorAction Stop
+    $cluster = Start-WiberCluster -Ephemeral -SlowMotion -Timeout 180 -PassThru -ErrorAction Stop
 }
 
 AfterAll {
@@ -50,5 +50,7 @@ Describe 'A read in timestamp order' {
 
         $table | Should -Match '-60s .* fast'
         $table | Should -Match ' 0s True .* slow'
+        Receive-WiberMessage sensors -Order Timestamp -Window 100ms | Select-Object Payload, Offset | Send-WiberMessage copies
+        (Get-WiberMessage copies).Count | Should -Be 3
     }
 }

@@ -38,7 +38,14 @@ internal static class LogKeys
     public static MonitorState Scroll(MonitorState state, int node, int lineCount)
     {
         NodeState scrolled = state.Nodes[node];
-        return state.With(scrolled.Id, each => each with { LogView = each.LogView.Move(each.Log, state.LogFilter, lineCount) });
+        LogBuffer log = scrolled.Log;
+        LogView view = scrolled.LogView.Move(log, state.LogFilter, lineCount);
+        while (lineCount != 0 && view.Bottom is { } bottom && bottom > log.First && state.Hides(log, bottom))
+        {
+            view = view.Move(log, state.LogFilter, Math.Sign(lineCount));
+        }
+
+        return state.With(scrolled.Id, each => each with { LogView = view });
     }
 
     /// <summary>The next line that matches what is looked for; it becomes the last one shown.</summary>

@@ -47,6 +47,7 @@ internal static class MonitorReducer
         MonitorState idle = ended.Node is { } id
             ? state.With(id, node => node with { Activity = NodeActivity.None, SteeredAt = state.Now })
             : state;
+        idle = ended.IsFailure ? idle with { LeaderLoss = null } : idle;
         MonitorState told = idle.Tell(ended.IsFailure ? Tone.Bad : Tone.Plain, ended.Text);
         return told.Top switch
         {

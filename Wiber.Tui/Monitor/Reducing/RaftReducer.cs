@@ -42,6 +42,7 @@ internal static class RaftReducer
         MonitorCommand.PageDown => Scroll(state, PageEvents),
         MonitorCommand.ScrollToStart => Scroll(state, -EventsMax),
         MonitorCommand.ScrollToEnd => Scroll(state, EventsMax),
+        MonitorCommand.SearchOlder or MonitorCommand.SearchNewer => state,
         _ => LogKeys.Do(state with { ShowsRaft = false }, command),
     };
 
@@ -60,9 +61,9 @@ internal static class RaftReducer
         string delay = "";
         if (state.LeaderLoss is { } loss && won.Term > loss.Term)
         {
-            // The clock of another host can be behind this one.
+            // Only a node that has followed the lost leader fails over from it. Its clock can be behind this one.
             long ms = won.TimeMs - loss.Time.ToUnixTimeMilliseconds();
-            delay = ms < 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {ms} ms after {loss.Cause}");
+            delay = ms < 0 || won.Peer != loss.Node || won.Node == loss.Node ? "" : string.Create(CultureInfo.InvariantCulture, $", {ms} ms after {loss.Cause}");
             state = state with { LeaderLoss = null };
         }
 

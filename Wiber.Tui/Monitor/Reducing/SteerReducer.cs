@@ -95,6 +95,7 @@ internal static class SteerReducer
             ? "another action is in progress; retry when it has finished"
             : null,
         MonitorCommand.TransferLeader when node.IsLeader => $"{node.Id} is already the leader",
+        MonitorCommand.TransferLeader when node.Run == NodeRunState.Down && state.Leader is not null => $"{node.Id} is down; s starts it",
         MonitorCommand.TransferLeader => state.Leader is null ? "leadership cannot be transferred: the cluster has no leader" : null,
         _ when !node.IsConfigured => $"{node.Id} is not in cluster.toml; control it from its own host",
         _ when node.Activity != NodeActivity.None => $"{node.Id} is busy: {node.Activity.ToString().ToLowerInvariant()}",
@@ -169,5 +170,5 @@ internal static class SteerReducer
 
     /// <summary>Starts to measure a failover if the node is the leader.</summary>
     private static MonitorState NoteLoss(MonitorState state, NodeState? node, string cause) =>
-        node is { Term: { } term } && node.Id == state.Leader?.Id ? state with { LeaderLoss = new LeaderLoss(term, cause, state.Now) } : state;
+        node is { Term: { } term } && node.Id == state.Leader?.Id ? state with { LeaderLoss = new LeaderLoss(node.Id, term, cause, state.Now) } : state;
 }

@@ -118,8 +118,7 @@ internal sealed class LogPane(Look look) : Panel(look)
         long number = LogSearch.Find(node.Log, state.LogFilter, node.LogView.BottomOf(node.Log), -1);
         while (number >= 0 && rows.Count < height && width > 0)
         {
-            bool isHidden = state.IsLogBrief && (node.Log[number].Story is null || node.Log.IsRepeat(number));
-            IReadOnlyList<LogRow> line = isHidden ? [] : LogRow.Of(node.Log[number], state, node.LogColumn, width);
+            IReadOnlyList<LogRow> line = state.Hides(node.Log, number) ? [] : LogRow.Of(node.Log[number], state, node.LogColumn, width);
             for (int i = line.Count - 1; i >= 0 && rows.Count < height; i--)
             {
                 rows.Add(line[i]);

@@ -54,7 +54,7 @@ internal sealed class RaftPanel(Look look) : Panel(look)
         if (node.Status?.Raft is not { } raft)
         {
             string silence = node.Run == NodeRunState.Down ? "down" : "no response";
-            string seen = node.LastStatus is null ? "" : "; last seen:";
+            string seen = node.LastStatus is null ? "" : "; last log:";
             return new Cell(node.Answers ? "unknown: older version" : silence + seen, Tone.Faint);
         }
 

@@ -145,6 +145,9 @@ internal sealed record MonitorState
         : command >= MonitorCommand.Publish || Scope == KeyScope.Logs ? null
         : "this command works only in the log view";
 
+    /// <summary>Whether the panes omit a line as a detail or a repeat.</summary>
+    public bool Hides(LogBuffer log, long number) => IsLogBrief && (log[number].Story is null || log.IsRepeat(number));
+
     public NodeState? Find(string id) => Nodes.FirstOrDefault(node => node.Id == id);
 
     public MonitorState With(string id, Func<NodeState, NodeState> change)
@@ -194,10 +197,11 @@ internal sealed record Note(DateTimeOffset Time, Tone Tone, string Text)
 }
 
 /// <summary>The start of a failover that the monitor has caused.</summary>
-/// <param name="Term">The term of the leader that was taken away.</param>
+/// <param name="Node">The leader that was taken away.</param>
+/// <param name="Term">Its term.</param>
 /// <param name="Cause">Such as <c>the kill of n1</c>.</param>
 /// <param name="Time">When the action began.</param>
-internal sealed record LeaderLoss(long Term, string Cause, DateTimeOffset Time);
+internal sealed record LeaderLoss(string Node, long Term, string Cause, DateTimeOffset Time);
 
 /// <summary>What an event comes to: the next state, and what is to be done outside of it.</summary>
 internal readonly record struct Step(MonitorState State, ImmutableArray<Effect> Effects)

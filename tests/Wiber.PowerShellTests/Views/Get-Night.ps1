@@ -178,8 +178,8 @@ $sent = @{ Topic = $name; Offset = $count; Id = Select-Night order-1 0f8fad5b-d9
     'Send-WiberMessage -Delay 2h -PassThru'     = New-Copy Messages.WiberDelayedResult ($sent + @{ DeliverAt = $two })
     'Receive-WiberMessage'                      = New-Copy Messages.WiberMessage ($message + @{ Sender = $worker })
     'Get-WiberMessage wiber.delayed'            = New-Copy Messages.WiberDelayedMessage ($message + @{ DeliverAt = $two; DeliverTo = $name })
-    'Receive-WiberMessage -Order Timestamp'     = New-Copy Time.WiberOrderedMessage ($message + @{
-            Sender = 'ana'; ClientTimestamp = $two.AddMinutes(1); CorrectedTimestamp = $two; Correction = [timespan] '-0:1'; Late = $isBad
+    'Receive-WiberMessage -Order Timestamp'     = New-Copy Messages.WiberOrderedMessage ($message + @{
+            Sender = 'ana'; ClientTimestamp = $two.AddMinutes(1); CorrectedTimestamp = $two; Late = $isBad
         })
     'Get-WiberRaftEvent'                        = [Wiber.Client.Api.RaftEvent] @{
         TimeMs = $two.ToUnixTimeMilliseconds(); Node = 'n2'; Kind = 'leader'; Text = 'leads in term 2'; Reason = 'no heartbeat from n1; elected by n2, n3'

@@ -44,7 +44,7 @@ public sealed class RaftEventTests
     {
         _group.Forge(3, 2, new RequestVote(new Term(2), new LogIndex(9), new Term(1), true, false));
 
-        Assert.Equal("n2 refuses n3 a pre-vote: it still hears n1", Assert.Single(_events).ToString());
+        Assert.Equal("n2 refuses n3 a pre-vote: n2 still hears n1", Assert.Single(_events).ToString());
     }
 
     [Fact]
@@ -55,7 +55,7 @@ public sealed class RaftEventTests
         _group.Forge(3, 2, new RequestVote(new Term(2), new LogIndex(9), new Term(1), false, true));
 
         Assert.Equal(
-            ["the log of n3 is behind", "it voted for n1 in term 2"],
+            ["the log of n3 is behind", "n2 voted for n1 in term 2"],
             _events.Where(each => each.Kind == "refusal").Select(each => each.Reason));
     }
 
@@ -91,6 +91,17 @@ public sealed class RaftEventTests
 
         Assert.Equal(["snapshot", "discard", "caught_up"], _events.Where(each => each.LastIndex is not null).Select(each => each.Kind));
         Assert.Null(_group[1].Core.CatchUpSource);
+    }
+
+    [Fact]
+    public void A_long_quorum_check_delays_the_resignation_but_not_the_loss_of_followers()
+    {
+        const int Ticks = 10 * RaftGroup.ElectionTimeoutTicksMin;
+        RaftGroup group = RaftGroup.Of(3, options => options with { QuorumCheckTicks = Ticks }).Elect(1).Isolate(1).Tick(Ticks / 2);
+
+        Assert.Equal([false, false], group[1].Core.Followers.Select(follower => follower.IsActive));
+        Assert.Equal(Role.Leader, group[1].Role);
+        Assert.NotEqual(Role.Leader, group.Tick(Ticks)[1].Role);
     }
 
     private void Failover() => _group.Isolate(1).Tick(5 * RaftGroup.ElectionTimeoutTicksMax);

@@ -1,7 +1,6 @@
 using Wiber.Client.Api;
-using Wiber.PowerShell.Messages;
 
-namespace Wiber.PowerShell.Time;
+namespace Wiber.PowerShell.Messages;
 
 /// <summary>A message of a read with -Order Timestamp. Its table shows the times that determine the order.</summary>
 public sealed class WiberOrderedMessage : WiberMessage
@@ -10,7 +9,4 @@ public sealed class WiberOrderedMessage : WiberMessage
         : base(message, asJson, config)
     {
     }
-
-    /// <summary>The difference from ClientTimestamp to CorrectedTimestamp, or null if the sender gave no time.</summary>
-    public TimeSpan? Correction => CorrectedTimestamp - ClientTimestamp;
 }
