@@ -1,6 +1,5 @@
 using Wiber.Client.Faults;
 using Wiber.Node.Api.Admission;
-using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Peers;
