@@ -37,7 +37,7 @@ public sealed class InjectedFaultTests(KafkaNodes nodes) : IClassFixture<KafkaNo
         await ConsumeUntilAsync(consumer, "assigned assigned");
 
         FaultRule[] rules = await _faults.AddAsync(new Fault(FaultKind.Hold) { Group = _topic, On = FaultPoint.Delivery, At = 2 }, default);
-        Task running = _faults.RunHeldAsync(rules, _ => Task.Run(() => _seen.Enqueue("held")), default);
+        Task running = _faults.RunHeldAsync(rules, token => Task.Run(() => _seen.Enqueue("held"), token), default);
         await nodes.Cluster.Client.PublishAsync(_topic, "1");
         await ConsumeUntilAsync(consumer, "assigned assigned 1");
         await nodes.Cluster.Client.PublishAsync(_topic, "2");

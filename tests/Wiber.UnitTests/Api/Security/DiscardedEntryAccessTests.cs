@@ -2,7 +2,6 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
-using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Watching;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
