@@ -149,21 +149,21 @@ internal static class WiberCommandLine
 
         var runner = new CommandRunner(options, streams, clientDefaults ?? new());
         Add("First steps", DemoVerb.Create, InitVerb.Create, UpVerb.Create, SendVerb.Create, ReceiveVerb.Create, DownVerb.Create);
+        Add("Topics and messages", TopicsVerb.Create, HistoryVerb.Create, RequestVerb.Create, TransactionsVerb.Create, MirrorVerb.Create);
+        Add("Fault injection and benchmarks",
+            NodeVerbs.CreateKill, IsolationVerbs.CreateCut, IsolationVerbs.CreateSlow, IsolationVerbs.CreateSkew,
+            IsolationVerbs.CreateHeal, FaultVerb.Create, BenchVerb.Create);
         Add("Health and monitoring",
             DoctorVerb.Create, StatusVerb.Create, MonitorVerb.Create, GatewayVerb.Create, LogsVerb.Create, TimeVerb.Create,
             DiagnosticsVerb.Create);
         Add("Queues, jobs and schedules",
             QueueVerb.Create, JobsVerb.Create, ScheduleVerb.Create, RunVerb.Create, GroupsVerb.Create, DeadVerb.Create, WorkerVerb.Create);
-        Add("Topics and messages", TopicsVerb.Create, HistoryVerb.Create, RequestVerb.Create, TransactionsVerb.Create, MirrorVerb.Create);
         Add("Nodes and data",
             NodeVerbs.CreateStart, NodeVerbs.CreateStop, RestartVerb.Create, ReloadVerb.Create, MemberVerbs.Create,
             BackupVerbs.CreateBackup, BackupVerbs.CreateRestore, ReclaimVerb.Create);
         Add("Production and security",
             SetupVerbs.CreateSetup, SetupVerbs.CreateBundle, SetupVerbs.CreateInstall, ServiceVerb.Create, CertVerb.Create,
             TokenVerb.Create, QuotasVerb.Create);
-        Add("Fault injection and benchmarks",
-            NodeVerbs.CreateKill, IsolationVerbs.CreateCut, IsolationVerbs.CreateSlow, IsolationVerbs.CreateSkew,
-            IsolationVerbs.CreateHeal, FaultVerb.Create, BenchVerb.Create);
         return root;
 
         void Add(string section, params Func<CommandRunner, Verb>[] verbs)

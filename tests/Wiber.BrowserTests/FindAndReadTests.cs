@@ -2,6 +2,7 @@ using Microsoft.Playwright;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming;
 using Wiber.Testing.Jobs;
 using static Microsoft.Playwright.Assertions;
 
@@ -32,6 +33,14 @@ public sealed class FindAndReadTests(DashboardFixture fixture) : DashboardTests(
 
         await page.VisitAsync("search?text=SOUGHT");
         await Expect(page.Locator(".found-names a")).ToContainTextAsync(["queue sought", "schedule sought-nightly"]);
+
+        await using (await GroupConsumer.JoinAsync(Client, "readers", new() { Topics = ["sought"], Member = "kiln-reader" }))
+        {
+            await Cluster.WaitForCatchUpAsync();
+            await page.VisitAsync("search?text=kiln-r");
+            await Expect(page.Locator(".found-names a")).ToHaveTextAsync(["member kiln-reader"]);
+        }
+
         Assert.Empty(Browser.Complaints);
         await Client.DeleteGroupAsync("sought");
     }

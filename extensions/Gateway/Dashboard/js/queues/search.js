@@ -1,7 +1,7 @@
-// Finds jobs in all queues, and queues, schedules, topics, groups and nodes by their names: #search?text=c1500.
+// Finds jobs in all queues, and everything else by its name: #search?text=c1500.
 
 import { addressOf, note } from '../core/address.js';
-import { get, query as queryOf } from '../core/api.js';
+import { get, path, query as queryOf } from '../core/api.js';
 import { button } from '../core/controls.js';
 import { h, setValue } from '../core/dom.js';
 import { field, panel } from '../core/panel.js';
@@ -11,12 +11,15 @@ import { jobsPanel } from './jobs.js';
 const namesMax = 30;
 const nameCharsMax = 256;
 
+/** Only the description of a group lists its members, which takes a request for each group. */
+const describedGroupsMax = 200;
+
 /** @param {any} app */
 export function searchSection(app) {
   const text = /** @type {HTMLInputElement} */ (h(
     'input', { type: 'search', autocomplete: 'off', data: { key: 'filter' }, on: { change: find } }));
   const names = h('p', { class: 'panel-tools found-names' });
-  const frame = panel({ title: 'Search', hint: 'Find a job in any queue, or a queue, schedule, topic, group or node', className: 'job-search' },
+  const frame = panel({ title: 'Search', hint: 'Find a job in any queue, or anything else by its name', className: 'job-search' },
     h('div', { class: 'filter' }, field('A name, or a part of a job’s id, key or error', text), button('Search', 'primary', find)), names);
 
   /** @type {string | null} */
@@ -72,10 +75,11 @@ async function findNames(app, text, signal) {
     return [];
   }
 
-  const routes = [`/cluster/groups${queryOf({ contains: text })}`, '/v1/schedules', `/cluster/topics${queryOf({ contains: text })}`];
+  const matching = queryOf({ contains: text });
+  const routes = [`/cluster/groups${matching}`, '/v1/schedules', `/cluster/topics${matching}`, '/v1/transactions', '/v1/quotas'];
 
   /** @type {Record<string, any[]>[]} */
-  const [{ groups }, { schedules }, { topics }] = await Promise.all(routes.map(route => get(route, signal)));
+  const [{ groups }, { schedules }, { topics }, { transactions }, { usage }] = await Promise.all(routes.map(route => get(route, signal)));
 
   /** @type {string[][]} */
   const all = [
@@ -83,10 +87,28 @@ async function findNames(app, text, signal) {
     ...schedules.map(({ name }) => ['schedule', name, addressOf('schedules', [], { filter: name })]),
     ...topics.filter(({ topic, queue }) => !queue || (topic === text && topic !== queue)).map(({ topic }) => ['topic', topic, addressOf('topics', [topic])]),
     ...(app.state?.nodes ?? []).map((/** @type {{ id: string }} */ { id }) => ['node', id, addressOf('cluster', [id])]),
+    ...await listMembers(signal),
+    ...transactions.map(({ transactionalId }) => ['transaction', transactionalId ?? '', addressOf('transactions')]),
+    ...[...new Set(usage.map(({ owner }) => owner ?? ''))].map(owner => ['token', owner, addressOf('quotas')]),
   ];
   const found = all.filter(([, name]) => name.toLowerCase().includes(text.toLowerCase())).sort((a, b) => a[1].length - b[1].length);
   return [
     ...found.slice(0, namesMax).map(([kind, name, href]) => h('a', { href, text: `${kind} ${name}` })),
     ...found.length > namesMax ? [h('span', { class: 'hint', text: 'More names match; type more of yours.' })] : [],
   ];
+}
+
+/**
+ * @param {AbortSignal} signal
+ * @returns {Promise<string[][]>} the kind, name and address of each worker and group member
+ */
+async function listMembers(signal) {
+  /** @type {Record<string, any[]>} */
+  const { groups } = await get('/v1/groups', signal);
+  const active = groups.filter(({ memberCount }) => memberCount > 0).slice(0, describedGroupsMax);
+
+  /** @type {{ group: string, jobs?: object, members: { member: string }[] }[]} */
+  const described = await Promise.all(active.map(({ group }) => get(path`/v1/groups/${group}`, signal)));
+  return described.flatMap(({ group, jobs, members }) =>
+    members.map(({ member }) => [jobs ? 'worker' : 'member', member, addressOf(jobs ? 'queues' : 'groups', [group])]));
 }
