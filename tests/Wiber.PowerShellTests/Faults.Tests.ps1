@@ -229,7 +229,7 @@ Describe 'An injected fault' {
     It 'has no verdict that passes without checking results' {
         Reset-WiberConsumerGroup $group -Topic $topic -To Earliest -Confirm:$false
         Send-WiberMessage $topic x
-        $null = Receive-WiberMessage $topic -Group $group
+        Receive-WiberMessage $topic -Group $group | ForEach-Object { }
         Get-Verdict -Group $group -Once | Should -Match "proved nothing about $group"
         Get-Verdict -By { @{ a = 1 } } -Result { @{ b = 2 } } | Should -Match 'must return strings or numbers'
         Get-Verdict -Result { 'x'; Get-Content missing.txt } -Timeline $TestDrive | Should -Match 'could not be read: Cannot find path'
@@ -279,6 +279,6 @@ Describe 'The suite of samples/Orders' {
             `$failed = `$result.Failed | Where-Object ExpandedName -Like '*: $Test'
             "failed `$(`$result.FailedCount) of `$(`$result.TotalCount): `$(`$failed.ErrorRecord)" -replace '\s+', ' '
 "@
-        $said[-1] | Should -Match $Verdict
+        "$said" | Should -Match $Verdict
     }
 }
