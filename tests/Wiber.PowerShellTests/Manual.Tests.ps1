@@ -75,7 +75,7 @@ Describe 'The README' -Tag NotOnWine {
             `$result = Invoke-Pester Readme.Tests.ps1 -PassThru
             ("`$(`$result.Failed.ErrorRecord)" -split '\n')[0]
 "@
-        $output[-1] | Should -Be (Get-GuideBlock ../../README.md text)[0].Trim() -Because "$output"
+        $output[-1] | Should -Be @(Get-GuideBlock ../../README.md text)[0] -Because "$output"
     }
 
     It 'has a block for other shells that runs' {

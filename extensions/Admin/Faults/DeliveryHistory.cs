@@ -91,7 +91,8 @@ internal sealed class DeliveryHistory
     {
         long last = each.Offset + each.Count - 1;
         string name = NameOf(each.Partition, each.Offset) + (each.Count > 1 ? $" to {NameOf(each.Partition, last)}" : "");
-        string? id = each.Count == 1 ? _named.GetValueOrDefault((each.Partition, each.Offset)).Message?.Id : null;
+        Message? first = _named.GetValueOrDefault((each.Partition, each.Offset)).Message;
+        string? id = each.Count == 1 && first is { IdIsExplicit: true } ? first.Id : null;
         string stored = $"{name} stored at {_topic}[{each.Partition}]@{each.Offset}{(id is null ? "" : $" with ID {Shorten(id)}")}";
         string group = TerminalText.Escape(each.Group ?? "");
         (TimelineLane lane, string text) = each.Kind switch
