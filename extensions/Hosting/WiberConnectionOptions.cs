@@ -23,6 +23,9 @@ public sealed class WiberConnectionOptions
     /// <inheritdoc cref="WiberClientOptions.Proxy"/>
     public string? Proxy { get; set; }
 
+    /// <inheritdoc cref="WiberClientOptions.Discovery"/>
+    public bool? Discovery { get; set; }
+
     /// <inheritdoc cref="WiberClientOptions.CallTimeout"/>
     public TimeSpan? CallTimeout { get; set; }
 
@@ -54,6 +57,7 @@ public sealed class WiberConnectionOptions
         Token = settings.ReadText(nameof(Token)) ?? Token;
         CertificateAuthority = settings.ReadText(nameof(CertificateAuthority)) ?? CertificateAuthority;
         Proxy = settings.ReadExact(nameof(Proxy)) ?? Proxy;
+        Discovery = settings.ReadBoolean(nameof(Discovery)) ?? Discovery;
         CallTimeout = settings.ReadTime(nameof(CallTimeout)) ?? CallTimeout;
         AttemptTimeout = settings.ReadTime(nameof(AttemptTimeout)) ?? AttemptTimeout;
         ConnectTimeout = settings.ReadTime(nameof(ConnectTimeout)) ?? ConnectTimeout;
@@ -72,6 +76,7 @@ public sealed class WiberConnectionOptions
             Token = Token,
             CertificateAuthority = CertificateAuthority,
             Proxy = Proxy,
+            Discovery = Discovery,
             AttemptTimeout = AttemptTimeout,
             ConnectTimeout = ConnectTimeout,
             StatusTimeout = StatusTimeout,

@@ -243,6 +243,7 @@ internal sealed class LogModel
     {
         Check.That(raise.Version >= ClusterVersion.Baseline, $"a leader has proposed the cluster version {raise.Version}");
         _isRaised = true;
+        Queue.HasBoundedReturns |= ClusterFeature.BoundedReturns.IsIn(raise.Version);
         return new Expectation(ApplyStatus.VersionRaised);
     }
 

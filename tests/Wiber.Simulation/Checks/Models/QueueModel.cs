@@ -56,6 +56,9 @@ internal sealed partial class QueueModel(ModelTopics topics)
     /// <summary>The jobs that have died, until a client sends them back.</summary>
     public Queue<JobId> Letters { get; } = new();
 
+    /// <summary>Before that cluster version, a leave returns all jobs in one entry.</summary>
+    public bool HasBoundedReturns { get; set; }
+
     public bool WasJoined { get; private set; }
 
     public bool HasPolicy => _policy is not null;
@@ -321,7 +324,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
     {
         ModelJob[] held = [.. _jobs.Where(job => job.Holder == member).OrderBy(job => job.Lease)];
         bool isAttributable = !_leaving.Remove(member) && held.Length == 1;
-        LogIndex? last = held.Take(isWhole ? held.Length : Groups.Bounds.RowsPerEntry).LastOrDefault()?.Lease;
+        LogIndex? last = held.Take(isWhole || !HasBoundedReturns ? held.Length : Groups.Bounds.RowsPerEntry).LastOrDefault()?.Lease;
         ModelJob[] returned = [.. held.Where(job => job.Lease <= last)];
         foreach (ModelJob job in returned)
         {
