@@ -90,7 +90,8 @@ public sealed class FalseClaimTests(DashboardFixture fixture) : DashboardTests(f
         ILocator pane = page.GetByRole(AriaRole.Log, new() { Name = "Log of n3" });
         await pane.GetByText("the last line").WaitForAsync(new() { State = WaitForSelectorState.Attached });
 
-        // The third pane is below the others, and its end is off the screen.
+        // The third pane is below the others, and its end is off the screen. Its lines then wrap, which moves the end.
+        await page.SetViewportSizeAsync(500, 720);
         int hiddenPixels = await pane.EvaluateAsync<int>("""
             async pane => {
               for (let i = 0; i < 40; i++) {
