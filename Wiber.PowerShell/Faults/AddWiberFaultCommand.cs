@@ -55,6 +55,7 @@ public sealed class AddWiberFaultCommand : ClusterCommand
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNull]
+    [NotBlank]
     public int? At { get; set; }
 
     /// <summary>Specifies what -At counts: Message, Delivery or Commit. Default: Commit with -Group, and otherwise Message.</summary>
@@ -105,10 +106,12 @@ public sealed class AddWiberFaultCommand : ClusterCommand
     [Parameter]
     [ArgumentCompleter(typeof(NoCompleter))]
     [ValidateNotNull]
+    [NotBlank]
     public int? Seed { get; set; }
 
     internal override void ProcessInput()
     {
+        ClusterConnection connection = Connect();
         if (Kind == FaultKind.Hold && Run is null)
         {
             throw CommandException.InvalidArgument(
@@ -120,7 +123,6 @@ public sealed class AddWiberFaultCommand : ClusterCommand
             Topic = Topic, Group = Group, At = At, On = On, Duration = (TimeSpan?)Duration, Delay = (TimeSpan?)Delay, Node = Node, To = To,
             Seed = Seed, Hold = Run is not null,
         };
-        ClusterConnection connection = Connect();
         if (!ShouldProcess(connection.ConfigOrAddresses, $"Inject {Kind}"))
         {
             return;

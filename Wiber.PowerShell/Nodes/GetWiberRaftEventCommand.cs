@@ -36,6 +36,7 @@ public sealed class GetWiberRaftEventCommand : ClusterCommand
         RaftEventKinds.PreCandidate, RaftEventKinds.Candidate, RaftEventKinds.Leader, RaftEventKinds.Follower, RaftEventKinds.PreVote,
         RaftEventKinds.Vote, RaftEventKinds.Refusal, RaftEventKinds.Discard, RaftEventKinds.CatchUp, RaftEventKinds.Snapshot,
         RaftEventKinds.CaughtUp)]
+    [ValidateNotNullOrEmpty]
     public string[]? Kind { get; set; }
 
     internal override void ProcessInput()

@@ -313,7 +313,7 @@ Describe 'Binding' {
             $ofTopic = '\w+-WiberTopic'
 
             # These cmdlets have no selector, and take only the object's Config.
-            $ofCluster = '\w+-Wiber(Cluster|Backup|Timestamp)'
+            $ofCluster = '\w+-Wiber(Cluster|Backup|Fault|Timestamp)'
             $pairs = @(
                 @($job, $ofJob), @(($job | ConvertTo-Csv | ConvertFrom-Csv), $ofJob), @(($job | Select-Object Topic, Queue, Id), 'none'),
                 @((Get-WiberMessage jobs -Last 1), $ofMessage), @((Get-WiberDeadLetter jobs.dead)[0], $ofMessage),
@@ -351,7 +351,7 @@ Describe 'Binding' {
                 $arguments = Get-DryArgument $cmdlet
                 'Topic', 'Group', 'Queue', 'Id', 'Name', 'Offset', 'InputObject', 'TransactionalId', 'Number' | ForEach-Object { $arguments.Remove($_) }
                 foreach ($pair in $pairs.Where({ $cmdlet.Name -notmatch "^($($_[1]))$" })) {
-                    $pair[0] | & $cmdlet @arguments -ErrorAction SilentlyContinue -ErrorVariable rejection
+                    try { $pair[0] | & $cmdlet @arguments -ErrorAction SilentlyContinue -ErrorVariable rejection } catch { $rejection = $_ }
                     if (-not $rejection) { "$($pair[0].PSTypeNames[0]) | $cmdlet" }
                 }
             }

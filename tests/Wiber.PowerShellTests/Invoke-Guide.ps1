@@ -48,7 +48,11 @@ $pages = @{
     scaling         = @{ Fill = @{ 'broker1:9092' = '127.0.0.1:9093' }; Setup = { Start-Target; Send-WiberMessage moved tea } }
     schedules       = @{ Fill = @{ 'target.toml' = 'other/cluster.toml' }; Setup = { Start-Target } }
     security        = @{ Fill = @{ NAME = 'localhost' }; Setup = { Enable-Token } }
-    testing         = @{ Blocks = 'Testing.Tests.ps1 and Mocks.Tests.ps1'; Nodes = 3 }
+    testing         = @{
+        Blocks = 'Testing.Tests.ps1 and Mocks.Tests.ps1'
+        Nodes  = 3
+        Setup  = { New-WiberTopic orders; Reset-WiberConsumerGroup billing -Topic orders -To Earliest }
+    }
     troubleshooting = @{
         Fill  = @{ NAME = 'render'; QUEUE = 'render'; KEY = 'ana' }
         Setup = { Enable-Token; Add-DeadJob render render; New-WiberSchedule render '0 2 * * *' render start }
@@ -76,9 +80,11 @@ $rules = [ordered]@{
     ': wiber node accept-loss ID'                             = 'needs a node that has lost data'
     ': wiber reclaim --accept-loss '                          = 'needs a block that is corrupt on every node'
     ': wiber transactions abort '                             = 'needs a Kafka producer with an open transaction'
+    '^monitor: .*(--slow-motion|-SlowMotion)$'                = 'needs an empty directory; Consensus.Tests.ps1 starts such a cluster'
+    ': wiber fault run '                                      = 'needs a held point; Faults.Tests.ps1 has one'
     ': pwsh -File( workers.ps1)?$'                            = "belongs to the reader's worker"
     ': wiber (run --reply|bundle --host|topics alter NAME)$'  = 'is a fragment'
-    ': wiber (mirror|token|dead|jobs show)$'                  = 'is a fragment'
+    ': wiber (mirror|token|dead|fault|jobs show)$'            = 'is a fragment'
     ': \S+ -(Nodes|Queue|First|Parallel 8)$|: Import-Csv \|'  = 'is a fragment'
     ': Invoke-Command -HostName$'                             = 'is a fragment'
 
@@ -148,6 +154,8 @@ $rules = [ordered]@{
     '^queues: \$jobs \| Wait'                                 = { $jobs = Get-WiberJob render -State Done; Invoke-Step }
     '^queues: wiber jobs wait '                               = { Invoke-Beside 'wiber queue run render -- ./render' $code }
     '^queues: wiber queue delete '                            = { Invoke-Step; New-WiberQueue render -RunExisting:$false }
+    '^testing: .*WIBER_CONFIG'                                = { Invoke-Step; $env:WIBER_CONFIG = $null }
+    '^testing: (Add-WiberFault|\w+-Wiber(Node|Clock)) '       = { Invoke-Step; Clear-WiberFault -Timeout 2m }
     '^scaling: Connect-WiberCluster '                         = { Invoke-Step ($code -replace ', broker2.*') }
     '^scaling: Get-WiberConsumerGroup '                       = { Invoke-Step; Start-Cluster }
     '^scaling: move='                                         = { $env:move = Invoke-Step "$code; printf %s `"`$move`"" }
