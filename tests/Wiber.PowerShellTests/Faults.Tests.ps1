@@ -261,7 +261,7 @@ Describe 'An injected fault' {
 Describe 'The suite of samples/Orders' {
     It 'has the right verdict on the bug <Bug>' -Tag NotOnWine -ForEach @(
         @{ Bug = 'none'; Test = '*'; Verdict = '^failed 0 of 4' }
-        @{ Bug = 'new-id'; Test = 'lost acknowledgement'; Verdict = 'Repeated: \d.*the producer sent it again' }
+        @{ Bug = 'new-id'; Test = 'lost acknowledgement'; Verdict = 'Repeated: \d.*the producer sent it again.* with ID ' }
         @{ Bug = 'not-idempotent'; Test = 'redelivery'; Verdict = 'Repeated: 7\..*was delivered again' }
         @{ Bug = 'commit-first'; Test = 'crash'; Verdict = 'Lost: 7\..*although billing committed it' }
     ) {

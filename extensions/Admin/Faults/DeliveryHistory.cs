@@ -1,5 +1,6 @@
 using System.Globalization;
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 using Wiber.Client.Text;
 
 namespace Wiber.Client.Faults;
@@ -92,7 +93,7 @@ internal sealed class DeliveryHistory
         long last = each.Offset + each.Count - 1;
         string name = NameOf(each.Partition, each.Offset) + (each.Count > 1 ? $" to {NameOf(each.Partition, last)}" : "");
         Message? first = _named.GetValueOrDefault((each.Partition, each.Offset)).Message;
-        string? id = each.Count == 1 && first is { IdIsExplicit: true } ? first.Id : null;
+        string? id = each.Count == 1 && first is not null && (first.IdIsExplicit || !DefaultMessageId.IsMatch(first.Id)) ? first.Id : null;
         string stored = $"{name} stored at {_topic}[{each.Partition}]@{each.Offset}{(id is null ? "" : $" with ID {Shorten(id)}")}";
         string group = TerminalText.Escape(each.Group ?? "");
         (TimelineLane lane, string text) = each.Kind switch
