@@ -23,6 +23,9 @@ export class Terminal {
   #follows = true;
   #screen;
   #status;
+
+  /** Why no lines arrive. It can come before a scheduled redraw, which must keep it. */
+  #notice = '';
   #filter;
   #buttons;
   #role = h('span', { class: 'role' });
@@ -106,10 +109,12 @@ export class Terminal {
       return { node: this.#id, tail };
     }, frame => {
       if (frame.type === 'notice') {
-        setText(this.#status, frame.detail);
+        this.#notice = frame.detail;
+        setText(this.#status, this.#notice);
         return;
       }
 
+      this.#notice = '';
       this.#waiting.push(...frame.lines);
       if (this.#waiting.length > linesMax) {
         this.#waiting = this.#waiting.slice(-linesMax);
@@ -138,14 +143,14 @@ export class Terminal {
       this.#screen.firstElementChild.remove();
     }
 
-    setText(this.#status, '');
+    setText(this.#status, this.#notice);
     this.#scroll();
   };
 
   #redraw = () => {
     this.#screen.replaceChildren(...this.#matching(this.#lines).map(lineElement));
     const filter = this.#filter.value;
-    setText(this.#status, filter === '' ? '' : `${count(this.#screen.childElementCount)} of ${count(this.#lines.length)} lines`);
+    setText(this.#status, filter === '' ? this.#notice : `${count(this.#screen.childElementCount)} of ${count(this.#lines.length)} lines`);
     this.#scroll();
   };
 
