@@ -1,4 +1,4 @@
-// Finds jobs in all queues, and everything else by its name: #search?text=c1500.
+// Finds jobs in all queues, and other resources by their names: #search?text=c1500.
 
 import { addressOf, note } from '../core/address.js';
 import { get, path, query as queryOf } from '../core/api.js';
@@ -19,7 +19,7 @@ export function searchSection(app) {
   const text = /** @type {HTMLInputElement} */ (h(
     'input', { type: 'search', autocomplete: 'off', data: { key: 'filter' }, on: { change: find } }));
   const names = h('p', { class: 'panel-tools found-names' });
-  const frame = panel({ title: 'Search', hint: 'Find a job in any queue, or anything else by its name', className: 'job-search' },
+  const frame = panel({ title: 'Search', hint: 'Find a job in any queue, or a queue, schedule, topic, group, worker or node', className: 'job-search' },
     h('div', { class: 'filter' }, field('A name, or a part of a job’s id, key or error', text), button('Search', 'primary', find)), names);
 
   /** @type {string | null} */
@@ -76,10 +76,10 @@ async function findNames(app, text, signal) {
   }
 
   const matching = queryOf({ contains: text });
-  const routes = [`/cluster/groups${matching}`, '/v1/schedules', `/cluster/topics${matching}`, '/v1/transactions', '/v1/quotas'];
+  const routes = [`/cluster/groups${matching}`, '/v1/schedules', `/cluster/topics${matching}`, '/v1/transactions'];
 
   /** @type {Record<string, any[]>[]} */
-  const [{ groups }, { schedules }, { topics }, { transactions }, { usage }] = await Promise.all(routes.map(route => get(route, signal)));
+  const [{ groups }, { schedules }, { topics }, { transactions }] = await Promise.all(routes.map(route => get(route, signal)));
 
   /** @type {string[][]} */
   const all = [
@@ -89,7 +89,6 @@ async function findNames(app, text, signal) {
     ...(app.state?.nodes ?? []).map((/** @type {{ id: string }} */ { id }) => ['node', id, addressOf('cluster', [id])]),
     ...await listMembers(signal),
     ...transactions.map(({ transactionalId }) => ['transaction', transactionalId ?? '', addressOf('transactions')]),
-    ...[...new Set(usage.map(({ owner }) => owner ?? ''))].map(owner => ['token', owner, addressOf('quotas')]),
   ];
   const found = all.filter(([, name]) => name.toLowerCase().includes(text.toLowerCase())).sort((a, b) => a[1].length - b[1].length);
   return [
