@@ -30,7 +30,10 @@ internal static class FaultTestsTrial
     {
         var results = new ConcurrentQueue<string>();
         await cluster.Client.CreateTopicAsync(new() { Topic = "orders" });
-        await using GroupConsumer consumer = await GroupConsumer.JoinAsync(cluster.Client, "billing", new() { Topics = ["orders"] });
+
+        // With the default interval, each commit would add a second of the client's own waiting.
+        await using GroupConsumer consumer = await GroupConsumer.JoinAsync(
+            cluster.Client, "billing", new() { Topics = ["orders"], CommitInterval = TimeSpan.FromMilliseconds(50) });
         using var stop = new CancellationTokenSource();
         Task consuming = consumer.HandleAsync(
             (message, _) =>
