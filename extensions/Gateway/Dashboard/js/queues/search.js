@@ -81,33 +81,37 @@ async function findNames(app, text, signal) {
   /** @type {Record<string, any[]>[]} */
   const [{ groups }, { schedules }, { topics }, { transactions }] = await Promise.all(routes.map(route => get(route, signal)));
 
+  const { members, isPartial } = await listMembers(signal);
+
   /** @type {string[][]} */
   const all = [
     ...groups.map(({ group, jobs }) => jobs ? ['queue', group, addressOf('queues', [group])] : ['group', group, addressOf('groups', [group])]),
     ...schedules.map(({ name }) => ['schedule', name, addressOf('schedules', [], { filter: name })]),
     ...topics.filter(({ topic, queue }) => !queue || (topic === text && topic !== queue)).map(({ topic }) => ['topic', topic, addressOf('topics', [topic])]),
     ...(app.state?.nodes ?? []).map((/** @type {{ id: string }} */ { id }) => ['node', id, addressOf('cluster', [id])]),
-    ...await listMembers(signal),
+    ...members,
     ...transactions.map(({ transactionalId }) => ['transaction', transactionalId ?? '', addressOf('transactions')]),
   ];
   const found = all.filter(([, name]) => name.toLowerCase().includes(text.toLowerCase())).sort((a, b) => a[1].length - b[1].length);
   return [
     ...found.slice(0, namesMax).map(([kind, name, href]) => h('a', { href, text: `${kind} ${name}` })),
     ...found.length > namesMax ? [h('span', { class: 'hint', text: 'More names match; type more of yours.' })] : [],
+    ...isPartial ? [h('span', { class: 'hint', text: `Only the members of ${describedGroupsMax} groups were searched.` })] : [],
   ];
 }
 
 /**
  * @param {AbortSignal} signal
- * @returns {Promise<string[][]>} the kind, name and address of each worker and group member
+ * @returns {Promise<{ members: string[][], isPartial: boolean }>} the kind, name and address of each worker and group member
  */
 async function listMembers(signal) {
   /** @type {Record<string, any[]>} */
   const { groups } = await get('/v1/groups', signal);
-  const active = groups.filter(({ memberCount }) => memberCount > 0).slice(0, describedGroupsMax);
+  const active = groups.filter(({ memberCount }) => memberCount > 0);
 
   /** @type {{ group: string, jobs?: object, members: { member: string }[] }[]} */
-  const described = await Promise.all(active.map(({ group }) => get(path`/v1/groups/${group}`, signal)));
-  return described.flatMap(({ group, jobs, members }) =>
+  const described = await Promise.all(active.slice(0, describedGroupsMax).map(({ group }) => get(path`/v1/groups/${group}`, signal)));
+  const found = described.flatMap(({ group, jobs, members }) =>
     members.map(({ member }) => [jobs ? 'worker' : 'member', member, addressOf(jobs ? 'queues' : 'groups', [group])]));
+  return { members: found, isPartial: active.length > describedGroupsMax };
 }
