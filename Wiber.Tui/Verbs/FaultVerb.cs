@@ -72,6 +72,7 @@ internal static class FaultVerb
             }
 
             FaultRule[] rules = await faults.AddAsync(fault, context.CancellationToken);
+            Save(faults);
             context.Print(context.IsJson
                 ? [JsonSerializer.Serialize(FaultRecord.Empty with { Rules = rules }, FaultRecordJson.Default.FaultRecord)]
                 : rules.Select(rule => rule.Fault).DefaultIfEmpty(fault).Select(each => $"added {each}"));
@@ -102,7 +103,9 @@ internal static class FaultVerb
                 throw new CommandException(ExitCode.Failed, "no fault holds a point; first run `wiber fault add Hold`");
             }
 
-            return await faults.RunHeldAsync(rules, RunAsync, context.CancellationToken) is [var error, ..]
+            List<string> errors = await faults.RunHeldAsync(rules, RunAsync, context.CancellationToken);
+            Save(faults);
+            return errors is [var error, ..]
                 ? throw new CommandException(ExitCode.Failed, error)
                 : ExitCode.Done;
 
@@ -176,7 +179,9 @@ internal static class FaultVerb
         runner.Bind(verb, async context =>
         {
             var timeout = TimeSpan.FromMilliseconds(context.Arguments.GetValue(within) ?? WaitMsDefault);
-            await new NodeRecovery(await ConnectAsync(context)).ClearAsync(timeout, context.CancellationToken);
+            FaultControl faults = await ConnectAsync(context);
+            await new NodeRecovery(faults).ClearAsync(timeout, context.CancellationToken);
+            Save(faults);
             context.Print(context.IsJson ? [] : ["no faults; all nodes are ready"]);
             return ExitCode.Done;
         });
@@ -191,8 +196,12 @@ internal static class FaultVerb
     private static async Task<FaultControl> ConnectAsync(CommandContext context)
     {
         ClusterConfig config = await context.LoadClusterAsync();
-        return new FaultControl(config, context.ConnectLazily(config)());
+        var faults = new FaultControl(config, context.ConnectLazily(config)());
+        faults.Remember(new FaultMemory(config).Load());
+        return faults;
     }
+
+    private static void Save(FaultControl faults) => new FaultMemory(faults.Config).Save(faults.Remember(FaultRecord.Empty));
 
     private static T Parse<T>(string kind, string text)
         where T : struct, Enum =>

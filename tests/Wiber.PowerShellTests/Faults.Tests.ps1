@@ -134,8 +134,10 @@ Describe 'An injected fault' {
         Send-WiberMessage $topic earlier
         Clear-WiberFault
         Add-WiberFault LoseAck -Topic $topic -At 5
+        $null = Invoke-Cli fault add LoseAck --topic $topic --at 6
         Send-WiberMessage $topic x
         Restart-WiberCluster -Timeout 2m
+        "$(Invoke-Cli fault verify $topic)" | Should -Match '1 stored.*never fired'
         Get-Verdict | Should -Match '(?s)1 stored.*never fired'
     }
 

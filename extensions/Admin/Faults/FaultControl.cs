@@ -123,6 +123,9 @@ internal sealed class FaultControl(ClusterConfig config, WiberClient client)
             : throw new WiberApiException(WiberErrorCodes.Unreachable, null, "no node responded with its faults");
     }
 
+    /// <summary>Adds a record to the rules that this process has seen, and returns all of them.</summary>
+    public FaultRecord Remember(FaultRecord record) => Seen.AddOrUpdate(config.FilePath, record, (_, seen) => seen.Merge(record));
+
     public Task ReleaseAsync(FaultRule rule, string? error, CancellationToken cancellationToken)
     {
         Remember(FaultRecord.Empty with { Rules = [rule with { ReleasedUs = NowUs, Error = error }] });
@@ -160,5 +163,4 @@ internal sealed class FaultControl(ClusterConfig config, WiberClient client)
         return record;
     }
 
-    private void Remember(FaultRecord record) => Seen.AddOrUpdate(config.FilePath, record, (_, seen) => seen.Merge(record));
 }
