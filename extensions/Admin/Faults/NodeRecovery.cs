@@ -23,7 +23,7 @@ internal sealed class NodeRecovery(FaultControl faults, NodeProcessOptions? opti
             ? $"Delete all data of node {node} of cluster {config.Name}?"
             : null;
 
-    /// <summary>Removes all faults, resumes, starts and heals the nodes of this machine, and waits until every member is ready.</summary>
+    /// <summary>Removes all faults, resumes, starts and heals the nodes of this machine, and waits until all members are ready and connected.</summary>
     /// <exception cref="NodeStartException">A node failed to start.</exception>
     /// <exception cref="TimeoutException">A member is not ready in time.</exception>
     public async Task ClearAsync(TimeSpan timeout, CancellationToken cancellationToken)
@@ -115,6 +115,22 @@ internal sealed class NodeRecovery(FaultControl faults, NodeProcessOptions? opti
         foreach (NodeConfig node in Config.Nodes.Where(node => status.Nodes.Any(each => each.Id == node.Id && each.Member != false)))
         {
             await RepeatAsync(node, () => Client.CheckReadyAsync(node, cancellationToken), timeout, cancellationToken).ConfigureAwait(false);
+            await RepeatAsync(node, () => CheckLinksAsync(node, cancellationToken), timeout, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A follower is ready before its link to another follower is, but the next test may need that link for an election.</summary>
+    private async Task<WiberApiException?> CheckLinksAsync(NodeConfig node, CancellationToken cancellationToken)
+    {
+        try
+        {
+            NodeStatus status = await Client.RequireStatusAsync(node.ClientUri, cancellationToken).ConfigureAwait(false);
+            PeerStatus? down = Array.Find(status.ReadPeers(), peer => !peer.Connected);
+            return down is null ? null : new WiberApiException(WiberErrorCodes.Unreachable, null, $"its link to {down.Id} is down");
+        }
+        catch (WiberApiException error) when (error.IsTransient)
+        {
+            return error;
         }
     }
 }
