@@ -112,9 +112,17 @@ internal sealed class GroupMembersEndpoint(
         Query.AllowOnly(context.Request, "joinedAt");
         long joinedAt = Query.Number(context.Request, "joinedAt", 0, long.MaxValue) ?? 0;
         leadership.Require(context.Request);
-        var leave = new LeaveGroup(group, member, new LogIndex((ulong)joinedAt), LeaveReason.Left);
+        var session = new LogIndex((ulong)joinedAt);
+        if (joinedAt == 0)
+        {
+            // A leave can take several entries, and a later one must not remove a member that has rejoined meanwhile.
+            await gate.ConfirmAsync(context.RequestAborted);
+            session = broker.Groups.FindAssignment(group, member)?.Member.JoinedAt ?? session;
+        }
+
+        var leave = new LeaveGroup(group, member, session, LeaveReason.Left);
         GroupOutcome outcome = await proposer.CompleteAsync(leave, context.Request);
-        if (outcome.Status is GroupStatus.Fenced)
+        if (outcome.Status is GroupStatus.Fenced && joinedAt != 0)
         {
             throw new ProblemException(GroupProblems.Of(outcome.Status, group, member));
         }
