@@ -30,7 +30,12 @@ internal sealed class SharedJobPolls(WiberClient client)
     /// <summary>With this many waits, long ones move to a second watch, so that they can neither fill nor slow the poll of new ones.</summary>
     private const int OverflowCount = 100;
 
+    private const int OverflowPollsMax = 4;
+
     private readonly Dictionary<WatchKey, Watch> _watches = [];
+
+    /// <summary>Overflow watches have their own limit, so that a new wait does not queue after their polls.</summary>
+    private readonly SemaphoreSlim _overflowPolls = new(OverflowPollsMax);
 
     /// <summary>Returns a page with the job when it has ended or fails, or after the timeout. Returns null if it cannot be shared.</summary>
     /// <exception cref="WiberApiException">The cluster is unavailable.</exception>
@@ -105,7 +110,8 @@ internal sealed class SharedJobPolls(WiberClient client)
         // The poll serves all waits, not the trace that happens to start it.
         Activity.Current = null;
         await Task.Delay(TimeSpan.FromMilliseconds(Math.Max(watch.NextPollMs - client.Time.NowMs(), 0)), client.Time).ConfigureAwait(false);
-        await client.JobLongPolls.WaitAsync().ConfigureAwait(false);
+        SemaphoreSlim slots = watch.Key.IsOverflow ? _overflowPolls : client.JobLongPolls;
+        await slots.WaitAsync().ConfigureAwait(false);
         Waiter[] waiters;
         lock (_watches)
         {
@@ -128,7 +134,7 @@ internal sealed class SharedJobPolls(WiberClient client)
             Array.ForEach(waiters, waiter => Complete(waiter, null));
         }
 
-        client.JobLongPolls.Release();
+        slots.Release();
         lock (_watches)
         {
             watch.NextPollMs = isOutage ? client.Time.NowMs() + (long)RequestLimits.RetryPause.TotalMilliseconds : watch.NextPollMs;
