@@ -164,8 +164,8 @@ public sealed partial class WiberClient
 
             position = before;
             position.MoveTo(answered);
+            TimeSpan pause = wait > TimeSpan.Zero && answer is { Messages.Count: 0, Complete: not false } ? ReceivePause : TimeSpan.Zero;
             wait = ReceiveWait;
-            TimeSpan pause = answer is { Messages.Count: 0, Complete: not false } ? ReceivePause : TimeSpan.Zero;
             TimeSpan early = _options.ReceiveInterval - TimeSpan.FromMilliseconds(Time.NowMs() - asked);
             pause = answer.Complete is not false && early > pause ? early : pause;
             if (pause > TimeSpan.Zero)
