@@ -95,6 +95,29 @@ public interface IJobStarter
     public Task<JobResult<TResult>?> GetResultAsync<TResult>(
         string queue, string id, CancellationToken cancellationToken = default);
 
+    /// <summary>Waits until a job has ended, and returns its state, and its result if it is done.</summary>
+    /// <remarks><see cref="JobStarter"/> uses a long poll. In a fake, the default implementation polls <see cref="GetResultAsync"/>.</remarks>
+    /// <typeparam name="TResult">The result type of <see cref="WiberConsumerExtensions.AddWiberWorkerWithResult"/>.</typeparam>
+    /// <param name="job">A job that this instance has started.</param>
+    /// <param name="cancellationToken">The token to cancel the wait. The job is not affected.</param>
+    /// <exception cref="InvalidOperationException">The job is done, but has no stored result.</exception>
+    /// <exception cref="JsonException">The result is not of this type.</exception>
+    /// <exception cref="WiberApiException">A request was rejected, or the first one timed out.</exception>
+    public async Task<JobResult<TResult>> WaitForResultAsync<TResult>(JobHandle job, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(job);
+        while (true)
+        {
+            JobResult<TResult>? result = await GetResultAsync<TResult>(job.Queue, job.Published.Id!, cancellationToken).ConfigureAwait(false);
+            if (result is null or { State: "done" or "dead" or "cancelled" or "expired" })
+            {
+                return result ?? throw new InvalidOperationException($"queue {job.Queue} has no job \"{job.Published.Id}\"");
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(100), cancellationToken).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>
     /// Cancels a job that is unfinished or dead. A running job is <c>cancelling</c> until its handler has stopped.
     /// </summary>

@@ -94,19 +94,23 @@ public sealed class JobStarter : IJobStarter
         string queue, string id, CancellationToken cancellationToken = default)
     {
         JsonTypeInfo<TResult> json = StrictJson.Of(_types.JsonOf<TResult>());
-        QueueJob? job = await GetJobAsync(queue, id, cancellationToken).ConfigureAwait(false);
-        if (job?.Status != JobStatus.Done)
+        if (await GetJobAsync(queue, id, cancellationToken).ConfigureAwait(false) is not { } job)
         {
-            return job is null ? null : new(job.State, default, job.LastError);
+            return null;
         }
 
-        JobOutput? output = await _client.GetJobOutputAsync(job, cancellationToken).ConfigureAwait(false);
-        return output is not null && JobResultFormat.Read(output) is var (value, _)
-            ? new(job.State, value.Deserialize(json), Error: null)
-            : throw new InvalidOperationException(
-                $"job \"{id}\" of queue {queue} is done, but has no result: " + (output?.Truncated == true
-                ? "it exceeded the quota of stored bytes"
-                : "register its handler with AddWiberWorkerWithResult, or read only its state with GetJobAsync"));
+        JobOutput? output = job.Status == JobStatus.Done ? await _client.GetJobOutputAsync(job, cancellationToken).ConfigureAwait(false) : null;
+        return ReadResult(job, output, json);
+    }
+
+    /// <inheritdoc/>
+    public async Task<JobResult<TResult>> WaitForResultAsync<TResult>(JobHandle job, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(job);
+        JsonTypeInfo<TResult> json = StrictJson.Of(_types.JsonOf<TResult>());
+        (QueueJob ended, JobOutput? output) =
+            await _client.ReceiveJobsAsync(job.Queue, [job.ToRange()], cancellationToken).SingleAsync(cancellationToken).ConfigureAwait(false);
+        return ReadResult(ended, output, json);
     }
 
     /// <inheritdoc/>
@@ -116,6 +120,24 @@ public sealed class JobStarter : IJobStarter
     /// <inheritdoc/>
     public Task<int> RetryAsync(string queue, string id, bool wholeRun = false, CancellationToken cancellationToken = default) =>
         ChangeAsync(JobAction.Retry, queue, id, wholeRun, cancellationToken);
+
+    private static JobResult<TResult> ReadResult<TResult>(QueueJob job, JobOutput? output, JsonTypeInfo<TResult> json)
+    {
+        if (job.Status != JobStatus.Done)
+        {
+            return new(job.State, default, job.LastError);
+        }
+
+        if (output is not null && JobResultFormat.Read(output) is var (value, _))
+        {
+            return new(job.State, value.Deserialize(json), Error: null);
+        }
+
+        string reason = output?.Truncated == true
+            ? "it exceeded the quota of stored bytes"
+            : "register its handler with AddWiberWorkerWithResult, or read only its state with GetJobAsync";
+        throw new InvalidOperationException($"job \"{job.Id}\" of queue {job.Queue} is done, but has no result: {reason}");
+    }
 
     /// <summary>Changes a job or the jobs of its run, and counts the confirmed changes.</summary>
     private async Task<int> ChangeAsync(JobAction action, string queue, string id, bool wholeRun, CancellationToken cancellationToken)

@@ -122,8 +122,7 @@ internal sealed class HostedJobs : IJobClient
     public async Task<int> CallAsync(int number)
     {
         JobHandle job = await _jobs.StartAsync(_queue, new NumberJob(number));
-        await job.WaitAsync();
-        return (await _jobs.GetResultAsync<int>(_queue, job.Published.Id!))!.Value;
+        return (await _jobs.WaitForResultAsync<int>(job)).Value;
     }
 
     public Task StartWorkerAsync() => _worker.StartAsync();

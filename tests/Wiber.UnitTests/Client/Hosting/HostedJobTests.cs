@@ -154,8 +154,10 @@ public sealed class HostedJobTests(SingleNode node) : HostedJobBench(node)
                 Queue, (job, _, _) => Task.FromResult(new Cleanup(new('x', job.Number), 7))));
 
         JobHandle generated = await Jobs.StartAsync(Queue, new Invoice(2));
-        await WaitAsync(generated);
-        QueueJob large = await WaitAsync(await Jobs.StartAsync(Queue, new Invoice(600_000), id: "large"));
+        Assert.Equal(new("done", new("xx", 7), null), await Jobs.WaitForResultAsync<Cleanup>(generated).WaitAsync(TimeSpan.FromMinutes(1)));
+        JobHandle failing = await Jobs.StartAsync(Queue, new Invoice(600_000), id: "large");
+        QueueJob large = await WaitAsync(failing);
+        Assert.Equal(new("dead", null, large.LastError), await Jobs.WaitForResultAsync<Cleanup>(failing));
         await Jobs.StartAsync(Queue, new Invoice(1), id: "later", delay: TimeSpan.FromHours(1));
 
         Assert.Equal(new("done", new("xx", 7), null), await Jobs.GetResultAsync<Cleanup>(Queue, generated.Published.Id!));

@@ -174,6 +174,7 @@ public sealed class JobStarterTests(SingleNode node) : HostedJobBench(node)
         (jobs.Jobs[0].State, jobs.Jobs[0].Result) = ("done", "one");
 
         Assert.Equal(new("done", "one", null), await jobs.GetResultAsync<string>("q", handle.Published.Id!));
+        Assert.Equal(new("done", "one", null), await ((IJobStarter)jobs).WaitForResultAsync<string>(handle));
         await Assert.ThrowsAsync<InvalidOperationException>(() => handle.WaitAsync());
         Assert.Throws<ArgumentException>(() => jobs.Jobs[0].CreateContext().Message.Postpone(TimeSpan.FromDays(400)));
     }
