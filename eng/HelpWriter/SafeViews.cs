@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
+using Wiber.PowerShell.Messages;
 
 namespace Wiber.PowerShell.Help;
 
@@ -89,7 +90,9 @@ internal static partial class SafeViews
         }
         else if (item.Element("PropertyName") is { } property)
         {
-            if (type.GetProperty(property.Value)?.PropertyType.IsValueType == true)
+            bool escapesItself = type == typeof(WiberMessage)
+                && (property.Value == nameof(WiberMessage.Preview) || property.Value.StartsWith("Shown", StringComparison.Ordinal));
+            if (escapesItself || type.GetProperty(property.Value)?.PropertyType.IsValueType == true)
             {
                 return;
             }

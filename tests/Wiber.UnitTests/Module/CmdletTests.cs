@@ -150,6 +150,7 @@ public sealed class CmdletTests
     public void Views_are_for_types_that_there_are_and_show_properties_that_they_have()
     {
         XDocument formats = XDocument.Load(FileOf("Wiber.Format.ps1xml"));
+        string[] added = [.. XDocument.Load(FileOf("Wiber.Types.ps1xml")).Descendants("CodeProperty").Select(each => each.Element("Name")!.Value)];
         foreach (XElement view in formats.Descendants("View"))
         {
             string name = view.Descendants("TypeName").Single().Value.Split('#')[0];
@@ -157,7 +158,7 @@ public sealed class CmdletTests
             Assert.True(type is not null, $"there is no {name}");
             foreach (XElement property in view.Descendants("PropertyName"))
             {
-                Assert.True(type.GetProperty(property.Value) is not null, $"{name} has no {property.Value}");
+                Assert.True(type.GetProperty(property.Value) is not null || added.Contains(property.Value), $"{name} has no {property.Value}");
             }
         }
     }
