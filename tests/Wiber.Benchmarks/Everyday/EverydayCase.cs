@@ -56,17 +56,22 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
             System = WiberBuildSystem.Baseline,
             Obstacle = ModuleLoad.BaselineObstacle,
         };
+        CaseSide objects = Pipeline("objects into `Send-WiberMessage`", SendRows);
         CaseSide rows = Rows(FewJobs, isBaseline: false);
         long processes = options.HasJobs ? options.Jobs : ProcessJobs;
         EverydayCase[] all =
         [
             new("send-loop", loop, one, 0.7),
             new("tls", Secure(loop), Secure(one), 0.7),
+            new("pipelines", objects, Pipeline("`Export-Csv`", "$rows | Export-Csv $file"), 0.35),
             new(
                 "pipelines",
-                Pipeline("objects into `Send-WiberMessage`", "$rows | Send-WiberMessage $topic"),
-                Pipeline("`Export-Csv`", "$rows | Export-Csv $file"),
-                0.35),
+                objects,
+                Script("a script with Confluent.Kafka", (cluster, token) => module.TimeKafkaScriptAsync(cluster, fewest, token)) with
+                {
+                    System = new WiberSystem(WiberWay.Kafka),
+                },
+                3),
             new(
                 "pipelines",
                 Pipeline("strings into `Send-WiberMessage`", "$lines | Send-WiberMessage $topic"),
@@ -89,7 +94,7 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
                 0.5),
             .. options.Lines.Except([fewest]).SelectMany(
                 count => (EverydayCase[])[Memory(count, receives: false), Memory(count, receives: true)]),
-            new("handler", handler, oldHandler, Goal: null),
+            new("handler", handler, oldHandler, 2),
             new("tls", Secure(handler), oldHandler, Goal: null),
             Kept("a string", "'copied 12 files'"),
             Kept("an object", "[pscustomobject] @{ Job = $_.Offset; Result = 'copied' }"),

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Reflection;
+using System.Runtime.InteropServices;
 using Wiber.Benchmarks.Load;
 using Wiber.Benchmarks.Systems;
 using Wiber.Benchmarks.Systems.Wiber;
@@ -75,11 +76,36 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
         string script = $$"""
             $file = Join-Path (Split-Path $env:WIBER_CONFIG) rows.csv
             $lines = foreach ($i in 1..{{count}}) { "line number $i" }
-            $rows = foreach ($i in 1..{{count}}) { [pscustomobject] @{ Number = $i; Customer = "c$i"; Total = 12.5; City = 'Berlin' } }
+            {{CreateRows(count)}}
             {{setUp}}
             $clock = [Diagnostics.Stopwatch]::StartNew()
             {{pipeline}} | Out-Null
             {{count}} / $clock.Elapsed.TotalSeconds
+            """;
+        return RunAsync(cluster, Module, script, stored: 0, cancellationToken);
+    }
+
+    /// <summary>Times a script that sends the same rows to the Kafka port. It waits for acknowledgements only at the end.</summary>
+    public Task<double> TimeKafkaScriptAsync(WiberCluster cluster, long count, CancellationToken cancellationToken)
+    {
+        string servers = string.Join(',', cluster.Config.Nodes.Select(node => node.KafkaAddress));
+        string native = $"{AppContext.BaseDirectory}runtimes/{RuntimeInformation.RuntimeIdentifier}/native/librdkafka.so";
+        string script = $$"""
+            Add-Type -Path '{{AppContext.BaseDirectory}}Confluent.Kafka.dll'
+            $null = [Confluent.Kafka.Library]::Load('{{native}}')
+            $config = [Confluent.Kafka.ProducerConfig] @{
+                BootstrapServers = '{{servers}}'; EnableIdempotence = $true; EnableDeliveryReports = $false; QueueBufferingMaxMessages = {{count}}
+            }
+            {{CreateRows(count)}}
+            $clock = [Diagnostics.Stopwatch]::StartNew()
+            $producer = [Confluent.Kafka.ProducerBuilder[string, string]]::new($config).Build()
+            foreach ($row in $rows) {
+                $producer.Produce($topic, [Confluent.Kafka.Message[string, string]] @{ Value = $row | ConvertTo-Json -Compress })
+            }
+            $producer.Flush()
+            {{count}} / $clock.Elapsed.TotalSeconds
+            $sent = ((Get-WiberTopic $topic).Partitions.EndOffset | Measure-Object -Sum).Sum
+            if ($sent -ne {{count}}) { throw "only $sent messages were stored" }
             """;
         return RunAsync(cluster, Module, script, stored: 0, cancellationToken);
     }
@@ -186,6 +212,9 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
 
     private static string? Variable(string name) =>
         Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+
+    private static string CreateRows(long count) =>
+        $$"""$rows = foreach ($i in 1..{{count}}) { [pscustomobject] @{ Number = $i; Customer = "c$i"; Total = 12.5; City = 'Berlin' } }""";
 
     private static string TimeRows(int count, string pipeline) => $$"""
         $rows = 1..{{count}} | ConvertFrom-Csv -Header Customer
