@@ -184,6 +184,12 @@ public sealed record OutgoingMessage
         };
     }
 
+    /// <summary>Returns the approximate size in a request.</summary>
+    internal long EstimateSize() => (long)Payload.Length + (Id?.Length ?? 0) + (Key?.Length ?? KeyBytes?.Length ?? 0)
+        + (Sender?.Length ?? 0) + (Recipient?.Length ?? 0) + (ContentType?.Length ?? 0)
+        + (Headers?.Sum(header => header.Key.Length + header.Value?.Length) ?? 0)
+        + (HeaderList?.Sum(header => header.Name?.Length + (header.Bytes?.Length ?? header.Value?.Length)) ?? 0);
+
     /// <summary>The message with further headers; they take the place of its own ones of the same names.</summary>
     internal OutgoingMessage WithHeaders(params MessageHeader[] added)
     {

@@ -318,11 +318,7 @@ internal sealed class MessageBatcher<TState> : IAsyncDisposable
 
             // The caller's activity does not reach the loop that sends the message.
             message = ClientTelemetry.IsTracing ? MessageSpans.AddContext([message])[0] : message;
-            long fields = (message.Id?.Length ?? 0) + (message.Key?.Length ?? message.KeyBytes?.Length ?? 0)
-                + (message.Sender?.Length ?? 0) + (message.Recipient?.Length ?? 0) + (message.ContentType?.Length ?? 0)
-                + (message.Headers?.Sum(header => header.Key.Length + header.Value?.Length) ?? 0)
-                + (message.HeaderList?.Sum(header => header.Name?.Length + (header.Bytes?.Length ?? header.Value?.Length)) ?? 0);
-            return new Item([message], message.Payload.Length, state) { Size = message.Payload.Length + fields };
+            return new Item([message], message.Payload.Length, state) { Size = message.EstimateSize() };
         }
     }
 }

@@ -180,7 +180,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
         if (Stopwatch.GetElapsedTime(_lastWrite) > WriteInterval)
         {
             // Slow input gets each job before the next object arrives.
-            Finish(hasBacklog ? Task.CompletedTask : lane.Batcher.FlushAsync(StopToken));
+            Finish(hasBacklog ? Task.CompletedTask : lane.FlushAsync(StopToken));
             WriteJobs(lane);
         }
     });
@@ -189,7 +189,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
     {
         if (_lane is { } lane)
         {
-            Finish(lane.Batcher.FlushAsync(StopToken));
+            Finish(lane.FlushAsync(StopToken));
             WriteJobs(lane);
             if (!_hasJob && !MyInvocation.ExpectingInput)
             {

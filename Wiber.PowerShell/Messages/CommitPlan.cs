@@ -149,7 +149,7 @@ internal static class CommitPlan
 
         if (command.Cmdlet is WiberCommand)
         {
-            // A commit waits for the acknowledgement of what the first two have buffered.
+            // A commit waits for the input that any of these still processes in the background.
             return stage with
             {
                 Streams = command.Cmdlet is SendWiberMessageCommand or StartWiberJobCommand or SendWiberReplyCommand

@@ -126,6 +126,8 @@ public sealed class GetWiberDeadLetterCommand : MessageReadCommand
 [OutputType(typeof(WiberSendResult))]
 public sealed class RestoreWiberDeadLetterCommand : ClusterCommand
 {
+    private BatchedWork<PipedLetter>? _letters;
+
     /// <summary>Specifies dead letters from Get-WiberDeadLetter. Objects deserialized from a job or a file are also accepted.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipeline = true)]
     [ValidateNotNull]
@@ -138,15 +140,27 @@ public sealed class RestoreWiberDeadLetterCommand : ClusterCommand
 
     internal override ObjectKind? RelatedKind => ObjectKind.Message;
 
+    internal override bool PoolsConnections => true;
+
+    internal override void Begin() => _letters = new BatchedWork<PipedLetter>(this, SendBackAsync);
+
     internal override void ProcessInput()
     {
         foreach (WiberMessage each in InputObject)
         {
-            Guard($"{each.Topic}[{each.Partition}]@{each.Offset}", () => SendBack(each));
+            Guard($"{each.Topic}[{each.Partition}]@{each.Offset}", () => Add(each));
         }
     }
 
-    private void SendBack(WiberMessage each)
+    internal override void End() => _letters!.Complete();
+
+    internal override void DisposeConnections()
+    {
+        _letters?.Dispose();
+        base.DisposeConnections();
+    }
+
+    private void Add(WiberMessage each)
     {
         ClusterConnection connection = Connect();
         DeadLetter letter = DeadLetter.Find(each.Stored) ?? throw CommandException.InvalidArgument(
@@ -159,27 +173,71 @@ public sealed class RestoreWiberDeadLetterCommand : ClusterCommand
         }
 
         // The ID remains, so that a repeated call is deduplicated.
-        letter = letter with { Message = MessageEdits.Apply(each) with { Id = each.Id } };
-        if (Await(token => connection.Client.FindSendBackWarningAsync(letter, token)) is not null)
-        {
-            throw CommandException.InvalidArgument(
-                $"{each.Topic}[{each.Partition}]@{each.Offset} is the letter of a cancelled job; to run it anyway, use Start-WiberJob",
-                "Start a new job with the letter's payload.",
-                each);
-        }
+        _letters!.Add(new PipedLetter(connection, letter with { Message = MessageEdits.Apply(each) with { Id = each.Id } }, each));
+    }
 
-        SentBackLetter sent = Await(token => connection.Client.SendBackAsync(letter, token));
+    private async Task SendBackAsync(List<PipedLetter> batch, CancellationToken cancellationToken)
+    {
+        foreach (IGrouping<WiberClient, PipedLetter> cluster in batch.GroupBy(each => each.Connection.Client))
+        {
+            Dictionary<DeadLetter, string> cancelled =
+                await cluster.Key.FindSendBackWarningsAsync(cluster.Select(each => each.Letter), cancellationToken).ConfigureAwait(false);
+            foreach (PipedLetter each in cluster.Where(each => cancelled.ContainsKey(each.Letter)))
+            {
+                _letters!.Fail(each, CommandException.InvalidArgument(
+                    $"{each} is the letter of a cancelled job; to run it anyway, use Start-WiberJob",
+                    "Start a new job with the letter's payload.",
+                    each.Input));
+            }
+
+            await RepublishAsync(cluster.Key, [.. cluster.Where(each => !cancelled.ContainsKey(each.Letter))], cancellationToken)
+                .ConfigureAwait(false);
+        }
+    }
+
+    private async Task RepublishAsync(WiberClient client, PipedLetter[] letters, CancellationToken cancellationToken)
+    {
+        try
+        {
+            SentBackLetter[] results =
+                await client.SendBackAsync(Array.ConvertAll(letters, each => each.Letter), cancellationToken).ConfigureAwait(false);
+            foreach ((PipedLetter each, SentBackLetter sent) in letters.Zip(results))
+            {
+                _letters!.Succeed(each, () => Write(each, sent));
+            }
+        }
+        catch (Exception error) when (SendLane.IsRefusal(error) && letters.Length == 1)
+        {
+            _letters!.Fail(letters[0], error);
+        }
+        catch (Exception error) when (SendLane.IsRefusal(error))
+        {
+            // Only the invalid letters fail. Those that were already republished are deduplicated.
+            foreach (PipedLetter each in letters)
+            {
+                await RepublishAsync(client, [each], cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private void Write(PipedLetter letter, SentBackLetter sent)
+    {
         if (!sent.IsRemoved)
         {
             WriteWarning(
-                $"{each.Topic}[{each.Partition}]@{each.Offset} was republished but not removed from the dead-letter topic; "
+                $"{letter} was republished but not removed from the dead-letter topic; "
                 + "removal requires an admin token, and fails if too many individual messages have already been deleted");
         }
 
         if (PassThru)
         {
-            WriteObject(new WiberSendResult(sent.Stored, connection.ConfigOrAddresses));
+            WriteObject(new WiberSendResult(sent.Stored, letter.Connection.ConfigOrAddresses));
         }
+    }
+
+    private sealed record PipedLetter(ClusterConnection Connection, DeadLetter Letter, WiberMessage Input)
+    {
+        public override string ToString() => $"{Input.Topic}[{Input.Partition}]@{Input.Offset}";
     }
 }
 

@@ -1,4 +1,5 @@
 using System.Management.Automation;
+using Wiber.Client;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Parameters;
@@ -7,8 +8,8 @@ namespace Wiber.PowerShell.Messages;
 
 /// <summary>Deletes individual messages.</summary>
 /// <remarks>
-/// Returns when the deletion is committed. After that, no node returns the message. The offsets of other messages do not change, and the ID
-/// of the deleted message is still used for deduplication.
+/// Returns when the deletions are committed. After that, no node returns the messages. The offsets of other messages do not change, and the ID
+/// of a deleted message is still used for deduplication.
 /// </remarks>
 /// <example>
 /// <code>Remove-WiberMessage chat -Partition 0 -Offset 0 -Confirm:$false</code>
@@ -22,6 +23,7 @@ namespace Wiber.PowerShell.Messages;
 public sealed class RemoveWiberMessageCommand : ClusterCommand
 {
     private readonly RecreatedTopicCheck _check = new();
+    private BatchedWork<Deletion>? _deletions;
 
     /// <summary>Specifies the topic.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
@@ -43,13 +45,45 @@ public sealed class RemoveWiberMessageCommand : ClusterCommand
 
     internal override ObjectKind? RelatedKind => ObjectKind.Message;
 
+    internal override bool PoolsConnections => true;
+
+    internal override void Begin() => _deletions = new BatchedWork<Deletion>(this, DeleteAsync);
+
     internal override void ProcessInput() => Guard($"{Topic}[{Partition}]@{Offset}", () =>
     {
         ClusterConnection connection = Connect();
         _check.Run(this, Topic, Partition, Offset);
         if (ShouldProcess($"message {Topic}[{Partition}]@{Offset}, cluster of {connection.ConfigOrAddresses}", "Delete"))
         {
-            Await(token => connection.Client.DeleteMessageAsync(Topic, Partition, Offset, token));
+            _deletions!.Add(new Deletion(connection.Client, Topic, Partition, Offset));
         }
     });
+
+    internal override void End() => _deletions!.Complete();
+
+    internal override void DisposeConnections()
+    {
+        _deletions?.Dispose();
+        base.DisposeConnections();
+    }
+
+    private Task DeleteAsync(List<Deletion> batch, CancellationToken cancellationToken) => Parallel.ForEachAsync(
+        batch,
+        new ParallelOptions { MaxDegreeOfParallelism = WiberClient.DeletionsMax, CancellationToken = cancellationToken },
+        async (each, token) =>
+        {
+            try
+            {
+                await each.Client.DeleteMessageAsync(each.Topic, each.Partition, each.Offset, token).ConfigureAwait(false);
+            }
+            catch (Exception error) when (SendLane.IsRefusal(error))
+            {
+                _deletions!.Fail(each, error);
+            }
+        });
+
+    private sealed record Deletion(WiberClient Client, string Topic, int Partition, long Offset)
+    {
+        public override string ToString() => $"{Topic}[{Partition}]@{Offset}";
+    }
 }

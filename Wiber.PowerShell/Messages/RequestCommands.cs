@@ -134,6 +134,8 @@ public sealed class SendWiberReplyCommand : AnswerCommand
 
     internal override ObjectKind? RelatedKind => ObjectKind.Message;
 
+    internal override bool PoolsConnections => true;
+
     internal override void ProcessInput() => Guard(InputObject, () =>
     {
         WiberMessage request = To ?? LastReceived.Find() ?? throw CommandException.InvalidArgument(

@@ -8,7 +8,7 @@ namespace Wiber.PowerShell.Messages;
 /// The messages of a pipeline for one destination. It holds their results until the pipeline's thread takes them. A rejection
 /// fails only the messages concerned; any other failure ends the lane.
 /// </summary>
-internal sealed class SendLane : IAsyncDisposable
+internal sealed class SendLane : IPendingWork, IAsyncDisposable
 {
     /// <summary>The size of a pipeline from which a linger no longer adds noticeably to its duration.</summary>
     private const int LingerAfterCount = 1_000;
@@ -16,6 +16,7 @@ internal sealed class SendLane : IAsyncDisposable
     private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(20);
 
     private readonly ConcurrentQueue<SendOutcome> _outcomes = new();
+    private volatile TaskCompletionSource _flushRequested = new();
     private Exception? _refusal;
     private long _acknowledged;
     private long _duplicates;
@@ -61,16 +62,24 @@ internal sealed class SendLane : IAsyncDisposable
     /// <summary>Records a rejection, so that a consumer group of this session does not commit past the message.</summary>
     public void NoteRefusal(Exception refusal) => Interlocked.CompareExchange(ref _refusal, refusal, null);
 
-    /// <summary>Returns the first rejection since the previous call, or null.</summary>
+    /// <inheritdoc/>
     public Exception? TakeRefusal() => Interlocked.Exchange(ref _refusal, null);
 
     /// <summary>Takes the oldest result.</summary>
     public bool TryTake(out SendOutcome outcome) => _outcomes.TryDequeue(out outcome);
 
+    /// <summary>Waits for the results of all queued messages, which are sent without a linger.</summary>
+    public async Task FlushAsync(CancellationToken cancellationToken)
+    {
+        _flushRequested.TrySetResult();
+        await Batcher.FlushAsync(cancellationToken).ConfigureAwait(false);
+        _flushRequested = new();
+    }
+
     public ValueTask DisposeAsync() => Batcher.DisposeAsync();
 
     /// <summary>Whether it is certain that nothing was stored.</summary>
-    private static bool IsRefusal(Exception error) => error is ArgumentException
+    public static bool IsRefusal(Exception error) => error is ArgumentException
         or WiberApiException { Status: >= 400 and < 500, Code: not WiberErrorCodes.OutcomeUnknown };
 
     private ValueTask Record(BatchResult<object?> result)
@@ -97,7 +106,7 @@ internal sealed class SendLane : IAsyncDisposable
 
         // Each request takes CPU time from the pipeline, so a stream that the cluster keeps up with gathers larger batches.
         bool lingers = acknowledged >= LingerAfterCount && pending > 0 && pending < result.States.Count;
-        return lingers ? new ValueTask(Task.Delay(Linger)) : ValueTask.CompletedTask;
+        return lingers ? new ValueTask(Task.WhenAny(Task.Delay(Linger), _flushRequested.Task)) : ValueTask.CompletedTask;
     }
 }
 
@@ -106,50 +115,3 @@ internal sealed class SendLane : IAsyncDisposable
 /// <param name="Answer">Where it is stored; null if it was refused.</param>
 /// <param name="Error">Why it was refused; null if it is stored.</param>
 internal readonly record struct SendOutcome(object? Input, PublishAnswer? Answer, Exception? Error);
-
-/// <summary>
-/// What a session is about to send. A group that is received from in the same session commits only what was acknowledged: a
-/// message that went through a pipeline into another topic is not done before it is stored there.
-/// </summary>
-internal static class OpenSenders
-{
-    private static readonly object Sync = new();
-    private static readonly List<(Guid Session, SendLane Lane)> All = [];
-
-    public static void Add(Guid session, SendLane lane)
-    {
-        lock (Sync)
-        {
-            All.Add((session, lane));
-        }
-    }
-
-    public static void Remove(SendLane lane)
-    {
-        lock (Sync)
-        {
-            All.RemoveAll(each => each.Lane == lane);
-        }
-    }
-
-    /// <summary>Returns when everything that the session sent until now is acknowledged.</summary>
-    /// <exception cref="Wiber.Client.Api.WiberApiException">
-    /// Something was not, or was refused since this was asked last.
-    /// </exception>
-    /// <exception cref="ArgumentException">A message was refused that no node would take.</exception>
-    /// <exception cref="Errors.CommandException">The same.</exception>
-    public static async Task FlushAsync(Guid session, CancellationToken cancellationToken)
-    {
-        SendLane[] lanes;
-        lock (Sync)
-        {
-            lanes = All.Where(each => each.Session == session).Select(each => each.Lane).ToArray();
-        }
-
-        await Task.WhenAll(lanes.Select(lane => lane.Batcher.FlushAsync(cancellationToken))).ConfigureAwait(false);
-        if (lanes.Select(lane => lane.TakeRefusal()).OfType<Exception>().FirstOrDefault() is { } refusal)
-        {
-            throw refusal;
-        }
-    }
-}

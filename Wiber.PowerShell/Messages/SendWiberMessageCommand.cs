@@ -273,7 +273,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
 
         if (isSlow)
         {
-            Finish(lane, lane.Batcher.FlushAsync);
+            Finish(lane, lane.FlushAsync);
         }
 
         Deliver(lane);
@@ -284,7 +284,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     {
         foreach (SendLane lane in _lanes!.All)
         {
-            Finish(lane, lane.Batcher.FlushAsync);
+            Finish(lane, lane.FlushAsync);
             Deliver(lane);
         }
 

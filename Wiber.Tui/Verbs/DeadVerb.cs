@@ -15,6 +15,8 @@ namespace Wiber.Tui.Verbs;
 /// <summary><c>wiber dead</c>: shows messages that groups gave up, and sends them back.</summary>
 internal static class DeadVerb
 {
+    private const int SendBackBatch = 100;
+
     private const string TopicNote = "The dead-letter topic, such as orders.dead.";
 
     public static Verb Create(CommandRunner runner)
@@ -159,23 +161,24 @@ internal static class DeadVerb
                 ? ReadAsync(client, context, name, wanted)
                 : FindAllAsync(client, name, wanted ?? 0, context.Arguments.GetRequiredValue(offsets), context.CancellationToken);
             bool isKept = false;
-            await foreach (DeadLetter letter in letters)
+            await foreach (DeadLetter[] batch in letters.Chunk(SendBackBatch))
             {
-                if (await client.FindSendBackWarningAsync(letter, context.CancellationToken) is { } warning)
+                Dictionary<DeadLetter, string> cancelled = await client.FindSendBackWarningsAsync(batch, context.CancellationToken);
+                bool skipsCancelled = context.Arguments.GetValue(all);
+                foreach ((DeadLetter letter, string warning) in cancelled)
                 {
-                    if (context.Arguments.GetValue(all))
-                    {
-                        context.Error.WriteLine($"wiber: skipped offset {letter.Message.Offset}, whose job was cancelled; specify the offset to run it");
-                        continue;
-                    }
-
-                    context.Error.WriteLine($"wiber: {warning}");
+                    context.Error.WriteLine(skipsCancelled
+                        ? $"wiber: skipped offset {letter.Message.Offset}, whose job was cancelled; specify the offset to run it"
+                        : $"wiber: {warning}");
                 }
 
-                SentBackLetter sent = await client.SendBackAsync(letter, context.CancellationToken);
-                isKept |= !sent.IsRemoved;
-                context.Output.WriteLine(
-                    context.IsJson ? JsonLine.Of(sent.Stored) : MessageLine.Of(sent.Stored, context.Streams.IsOutputTerminal));
+                DeadLetter[] chosen = skipsCancelled ? Array.FindAll(batch, letter => !cancelled.ContainsKey(letter)) : batch;
+                foreach (SentBackLetter sent in await client.SendBackAsync(chosen, context.CancellationToken))
+                {
+                    isKept |= !sent.IsRemoved;
+                    context.Output.WriteLine(
+                        context.IsJson ? JsonLine.Of(sent.Stored) : MessageLine.Of(sent.Stored, context.Streams.IsOutputTerminal));
+                }
             }
 
             if (isKept)
