@@ -115,7 +115,7 @@ public sealed partial class WiberClient
             await DeleteMessageAsync(letter.Topic, letter.Partition, letter.Offset, cancellationToken).ConfigureAwait(false);
             return true;
         }
-        catch (WiberApiException error) when (error.Code is WiberErrorCodes.Forbidden or "too_many_deleted" or WiberErrorCodes.UnknownMessage)
+        catch (WiberApiException error) when (error is { IsTransient: false, Status: >= 400 and < 500 })
         {
             // An earlier call that failed partway may have deleted it.
             return error.Code == WiberErrorCodes.UnknownMessage;

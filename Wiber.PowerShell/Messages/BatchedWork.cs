@@ -1,18 +1,16 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Management.Automation.Runspaces;
 using System.Runtime.ExceptionServices;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Messages;
 
-/// <summary>
-/// Processes a cmdlet's input in the background, one batch at a time. The items that arrive during a batch form the next one. A
-/// rejection fails only its item; after any other failure, the later items fail without a request.
-/// </summary>
+/// <summary>Processes a cmdlet's input in the background, one batch at a time. The items that arrive during a batch form the next one.</summary>
 /// <typeparam name="T">An item, whose text is the target of its error.</typeparam>
-internal sealed class BatchedWork<T> : IPendingWork, IDisposable
+/// <param name="cmdlet">The cmdlet, on whose thread the results are written.</param>
+/// <param name="run">Processes a batch, and reports each rejected item. An exception ends the pipeline, unless the batch has one item.</param>
+internal sealed class BatchedWork<T>(WiberCommand cmdlet, Func<List<T>, CancellationToken, Task> run) : IDisposable
     where T : notnull
 {
     private const int BatchMax = 500;
@@ -20,28 +18,18 @@ internal sealed class BatchedWork<T> : IPendingWork, IDisposable
     /// <summary>Input that is slower than this gets each result before the next item is read.</summary>
     private static readonly TimeSpan SlowPace = TimeSpan.FromMilliseconds(50);
 
-    private readonly WiberCommand _cmdlet;
-    private readonly Func<List<T>, CancellationToken, Task> _run;
     private readonly Lock _gate = new();
-    private readonly ConcurrentQueue<(T Item, Action Write)> _results = new();
+    private readonly ConcurrentQueue<Action> _results = new();
     private List<T>? _open;
-    private volatile Task _last = Task.CompletedTask;
-    private volatile Exception? _failure;
-    private Exception? _refusal;
+    private Task _last = Task.CompletedTask;
+    private volatile bool _isStopped;
     private long _lastInput;
 
-    /// <param name="cmdlet">The cmdlet, on whose thread the results are written.</param>
-    /// <param name="run">Processes a batch. If it throws, all items of the batch have failed.</param>
-    public BatchedWork(WiberCommand cmdlet, Func<List<T>, CancellationToken, Task> run)
-    {
-        (_cmdlet, _run) = (cmdlet, run);
-        OpenSenders.Add(Runspace.DefaultRunspace?.InstanceId ?? Guid.Empty, this);
-    }
-
     /// <summary>Queues an item, and writes the results that have arrived.</summary>
-    public void Add(T item)
+    /// <param name="item">The item.</param>
+    /// <param name="waits">Whether to wait for its result.</param>
+    public void Add(T item, bool waits = false)
     {
-        bool isFull;
         lock (_gate)
         {
             if (_open is null)
@@ -51,10 +39,11 @@ internal sealed class BatchedWork<T> : IPendingWork, IDisposable
             }
 
             _open.Add(item);
-            isFull = _open.Count >= BatchMax;
+            waits |= _open.Count >= BatchMax;
         }
 
-        WriteResults(waits: isFull || Stopwatch.GetElapsedTime(_lastInput) > SlowPace);
+        // A consumer commits a message when the pipeline has returned from it.
+        WriteResults(waits || ReceiveWiberMessageCommand.IsConsuming || Stopwatch.GetElapsedTime(_lastInput) > SlowPace);
         _lastInput = Stopwatch.GetTimestamp();
     }
 
@@ -62,40 +51,32 @@ internal sealed class BatchedWork<T> : IPendingWork, IDisposable
     public void Complete() => WriteResults(waits: true);
 
     /// <summary>Has the cmdlet's thread write the result of an item.</summary>
-    public void Succeed(T item, Action write) => _results.Enqueue((item, write));
+    public void Report(T item, Action write) => _results.Enqueue(() => cmdlet.Guard(item.ToString(), write));
 
-    public void Fail(T item, Exception error)
-    {
-        if (error is not CommandException && !SendLane.IsRefusal(error))
-        {
-            _failure = error;
-        }
+    public void Fail(T item, Exception error) => Report(item, () => ExceptionDispatchInfo.Throw(error));
 
-        Interlocked.CompareExchange(ref _refusal, error, null);
-        _results.Enqueue((item, () => ExceptionDispatchInfo.Throw(error)));
-    }
-
-    public Task FlushAsync(CancellationToken cancellationToken) => _last.WaitAsync(cancellationToken);
-
-    public Exception? TakeRefusal() => Interlocked.Exchange(ref _refusal, null);
-
-    /// <summary>Finishes the accepted items even if another command has ended the pipeline. After Ctrl+C, they are canceled.</summary>
-    public void Dispose()
-    {
-        _last.GetAwaiter().GetResult();
-        OpenSenders.Remove(this);
-    }
+    /// <summary>Finishes the accepted items even if an earlier command has failed. After Ctrl+C, they are canceled.</summary>
+    public void Dispose() => _last.GetAwaiter().GetResult();
 
     private void WriteResults(bool waits)
     {
         if (waits)
         {
-            _cmdlet.AwaitStarted(_last);
+            cmdlet.AwaitStarted(_last);
         }
 
-        while (_results.TryDequeue(out (T Item, Action Write) result))
+        try
         {
-            _cmdlet.Guard(result.Item.ToString(), result.Write);
+            while (_results.TryDequeue(out Action? write))
+            {
+                write();
+            }
+        }
+        catch (Exception)
+        {
+            // An error has ended the pipeline, for example because of -ErrorAction Stop.
+            _isStopped = true;
+            throw;
         }
     }
 
@@ -109,11 +90,20 @@ internal sealed class BatchedWork<T> : IPendingWork, IDisposable
 
         try
         {
-            await (_failure is { } failure ? Task.FromException(failure) : _run(batch, _cmdlet.StopToken)).ConfigureAwait(false);
+            if (!_isStopped)
+            {
+                await run(batch, cmdlet.StopToken).ConfigureAwait(false);
+            }
+        }
+        catch (Exception error) when (batch.Count == 1 && FailureCatalog.Find(error) is { EndsPipeline: false })
+        {
+            Fail(batch[0], error);
         }
         catch (Exception error)
         {
-            batch.ForEach(item => Fail(item, error));
+            _isStopped = true;
+            string target = batch.Count == 1 ? $"{batch[0]}" : $"{batch[0]} to {batch[^1]}";
+            _results.Enqueue(() => cmdlet.Guard(target, () => ExceptionDispatchInfo.Throw(error), isEnd: true));
         }
     }
 }

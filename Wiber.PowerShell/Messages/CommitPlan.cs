@@ -149,7 +149,7 @@ internal static class CommitPlan
 
         if (command.Cmdlet is WiberCommand)
         {
-            // A commit waits for the input that any of these still processes in the background.
+            // A commit waits for the acknowledgement of what the first two have buffered.
             return stage with
             {
                 Streams = command.Cmdlet is SendWiberMessageCommand or StartWiberJobCommand or SendWiberReplyCommand

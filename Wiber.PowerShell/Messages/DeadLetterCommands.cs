@@ -113,6 +113,7 @@ public sealed class GetWiberDeadLetterCommand : MessageReadCommand
 /// <remarks>
 /// Each message is appended to its original topic and removed from the dead-letter topic. Only the group that dead-lettered it receives it
 /// again; other groups skip it. If the cmdlet fails partway, run it again: messages are deduplicated.
+/// Without -PassThru, piped letters are republished in batches of up to 500, so a terminating error can follow that many later letters.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberDeadLetter orders.dead | Restore-WiberDeadLetter</code>
@@ -173,7 +174,10 @@ public sealed class RestoreWiberDeadLetterCommand : ClusterCommand
         }
 
         // The ID remains, so that a repeated call is deduplicated.
-        _letters!.Add(new PipedLetter(connection, letter with { Message = MessageEdits.Apply(each) with { Id = each.Id } }, each));
+        letter = letter with { Message = MessageEdits.Apply(each) with { Id = each.Id } };
+
+        // A later command may stop the pipeline at any result, and Kafka would not deduplicate a batch that is repeated.
+        _letters!.Add(new PipedLetter(connection, letter, each), waits: PassThru || connection.Kafka is not null);
     }
 
     private async Task SendBackAsync(List<PipedLetter> batch, CancellationToken cancellationToken)
@@ -203,7 +207,7 @@ public sealed class RestoreWiberDeadLetterCommand : ClusterCommand
                 await client.SendBackAsync(Array.ConvertAll(letters, each => each.Letter), cancellationToken).ConfigureAwait(false);
             foreach ((PipedLetter each, SentBackLetter sent) in letters.Zip(results))
             {
-                _letters!.Succeed(each, () => Write(each, sent));
+                _letters!.Report(each, () => Write(each, sent));
             }
         }
         catch (Exception error) when (SendLane.IsRefusal(error) && letters.Length == 1)

@@ -81,6 +81,9 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(2);
 
+    [ThreadStatic]
+    private static int _consumerDepth;
+
     private readonly Guid _session = Runspace.DefaultRunspace?.InstanceId ?? Guid.Empty;
 
     // Of a consumer that stays in its group until the parallel script blocks downstream have finished.
@@ -179,6 +182,9 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     /// <summary>Commits each message before it enters the pipeline, so that it is never redelivered to the group.</summary>
     [Parameter(ParameterSetName = InGroup)]
     public SwitchParameter AtMostOnce { get; set; }
+
+    /// <summary>Whether the running command is downstream of a consumer of a group or queue.</summary>
+    internal static bool IsConsuming => _consumerDepth > 0;
 
     internal override bool AcceptsLocalRead => (Queue ?? Group) is null;
 
@@ -337,13 +343,21 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
             _deferred ??= new DeferredCommit(this, _guard!);
         }
 
-        if (Queue is null)
+        _consumerDepth++;
+        try
         {
-            ReceiveInGroup();
+            if (Queue is null)
+            {
+                ReceiveInGroup();
+            }
+            else
+            {
+                ReceiveInQueue();
+            }
         }
-        else
+        finally
         {
-            ReceiveInQueue();
+            _consumerDepth--;
         }
     }
 

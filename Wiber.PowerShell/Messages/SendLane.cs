@@ -8,7 +8,7 @@ namespace Wiber.PowerShell.Messages;
 /// The messages of a pipeline for one destination. It holds their results until the pipeline's thread takes them. A rejection
 /// fails only the messages concerned; any other failure ends the lane.
 /// </summary>
-internal sealed class SendLane : IPendingWork, IAsyncDisposable
+internal sealed class SendLane : IAsyncDisposable
 {
     /// <summary>The size of a pipeline from which a linger no longer adds noticeably to its duration.</summary>
     private const int LingerAfterCount = 1_000;
@@ -62,7 +62,7 @@ internal sealed class SendLane : IPendingWork, IAsyncDisposable
     /// <summary>Records a rejection, so that a consumer group of this session does not commit past the message.</summary>
     public void NoteRefusal(Exception refusal) => Interlocked.CompareExchange(ref _refusal, refusal, null);
 
-    /// <inheritdoc/>
+    /// <summary>Returns the first rejection since the previous call, or null.</summary>
     public Exception? TakeRefusal() => Interlocked.Exchange(ref _refusal, null);
 
     /// <summary>Takes the oldest result.</summary>

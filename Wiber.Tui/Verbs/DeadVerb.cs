@@ -161,10 +161,10 @@ internal static class DeadVerb
                 ? ReadAsync(client, context, name, wanted)
                 : FindAllAsync(client, name, wanted ?? 0, context.Arguments.GetRequiredValue(offsets), context.CancellationToken);
             bool isKept = false;
-            await foreach (DeadLetter[] batch in letters.Chunk(SendBackBatch))
+            bool skipsCancelled = context.Arguments.GetValue(all);
+            await foreach (DeadLetter[] batch in letters.Chunk(skipsCancelled ? SendBackBatch : 1))
             {
                 Dictionary<DeadLetter, string> cancelled = await client.FindSendBackWarningsAsync(batch, context.CancellationToken);
-                bool skipsCancelled = context.Arguments.GetValue(all);
                 foreach ((DeadLetter letter, string warning) in cancelled)
                 {
                     context.Error.WriteLine(skipsCancelled
@@ -172,13 +172,7 @@ internal static class DeadVerb
                         : $"wiber: {warning}");
                 }
 
-                DeadLetter[] chosen = skipsCancelled ? Array.FindAll(batch, letter => !cancelled.ContainsKey(letter)) : batch;
-                foreach (SentBackLetter sent in await client.SendBackAsync(chosen, context.CancellationToken))
-                {
-                    isKept |= !sent.IsRemoved;
-                    context.Output.WriteLine(
-                        context.IsJson ? JsonLine.Of(sent.Stored) : MessageLine.Of(sent.Stored, context.Streams.IsOutputTerminal));
-                }
+                await SendAsync(skipsCancelled ? Array.FindAll(batch, letter => !cancelled.ContainsKey(letter)) : batch);
             }
 
             if (isKept)
@@ -189,6 +183,27 @@ internal static class DeadVerb
             }
 
             return ExitCode.Done;
+
+            async Task SendAsync(DeadLetter[] batch)
+            {
+                try
+                {
+                    foreach (SentBackLetter sent in await client.SendBackAsync(batch, context.CancellationToken))
+                    {
+                        isKept |= !sent.IsRemoved;
+                        context.Output.WriteLine(
+                            context.IsJson ? JsonLine.Of(sent.Stored) : MessageLine.Of(sent.Stored, context.Streams.IsOutputTerminal));
+                    }
+                }
+                catch (Exception error) when (batch.Length > 1 && error is WiberApiException { IsTransient: false } or ArgumentException)
+                {
+                    // The letters before the rejected one are still sent.
+                    foreach (DeadLetter letter in batch)
+                    {
+                        await SendAsync([letter]);
+                    }
+                }
+            }
         });
         return verb;
     }

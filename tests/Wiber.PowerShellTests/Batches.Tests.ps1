@@ -25,11 +25,28 @@ Describe 'Piped input that is processed in batches' {
         Add-DeadJob letters 600
         Stop-WiberJob letters job-300 -Confirm:$false
         $letters = Get-WiberDeadLetter letters.dead
-        $sent = $letters | Restore-WiberDeadLetter -PassThru -ErrorAction SilentlyContinue -ErrorVariable rejected
-        $sent.Offset | Should -Be (600..1198)
-        @($rejected | Where-Object { "$_" -match 'cancelled job' } | ForEach-Object { "$_" } | Select-Object -Unique).Count | Should -Be 1
+        $rejected = $letters | Restore-WiberDeadLetter -ErrorAction Continue 2>&1
+        @($rejected -match 'cancelled job').Count, @($rejected).Count | Should -Be 1, 1
         (Get-WiberDeadLetter letters.dead).Payload | Should -Be 300
         (Receive-Committed letters -Queue letters -MaxMessages 599).Payload | Should -Be ($letters.Payload -ne 300)
+    }
+
+    It 'is sent back only as far as a later command takes the results' {
+        Add-DeadJob few 50
+        $null = Get-WiberDeadLetter few.dead | Restore-WiberDeadLetter -PassThru | Select-Object -First 5
+        @(Get-WiberDeadLetter few.dead).Count | Should -Be 45
+    }
+
+    It 'is sent back by the CLI up to a letter that is rejected' {
+        Add-DeadJob mixed 3
+        $null = New-WiberTopic values -Compact
+        Send-WiberMessage values old -Key price
+        $null = Register-WiberHandler values { throw 'invalid' } -Group readers -Attempts 1 -DeadLetterTopic mixed.dead
+        Wait-Until { @(Get-WiberDeadLetter mixed.dead).Count -eq 4 } 'the letter of the compacted topic'
+        Unregister-WiberHandler values
+        & $wiber[0] @($wiber | Select-Object -Skip 1) dead send-back mixed.dead --all --config $cluster.Config 2>&1 | Out-Null
+        $LASTEXITCODE | Should -Not -Be 0
+        (Get-WiberDeadLetter mixed.dead).Payload | Should -Be old
     }
 
     It 'is sent back once by the CLI' {
@@ -67,6 +84,11 @@ Describe 'Piped input that is processed in batches' {
             "$_" | Should -Not -BeNullOrEmpty
         }
 
-        (Receive-Committed erasures -Group erasers).Payload | Should -Contain 5000
+        (Get-WiberConsumerGroup erasers).Lag | Should -Be 11
+        Receive-WiberMessage erasures -Group erasers |
+            ForEach-Object { [pscustomobject] @{ Topic = 'targets'; Offset = [long] "$($_.Payload)" } } |
+            Remove-WiberMessage -Confirm:$false -ErrorAction Ignore
+        (Get-WiberConsumerGroup erasers).Lag | Should -Be 0
+        Get-WiberMessage targets | Should -BeNullOrEmpty
     }
 }

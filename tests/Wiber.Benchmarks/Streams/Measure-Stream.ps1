@@ -123,7 +123,7 @@ $all = [ordered] @{
         Add-DeadJob q
         Measure-Step 'Get-WiberDeadLetter' { Get-WiberDeadLetter q.dead | Measure-Item }
         Measure-Step 'wiber dead list' { Invoke-Cli 'dead list q.dead' }
-        Measure-Step 'Restore-WiberDeadLetter' { Get-WiberDeadLetter q.dead | Restore-WiberDeadLetter -PassThru | Measure-Item }
+        Measure-Step 'Restore-WiberDeadLetter' { Get-WiberDeadLetter q.dead | Restore-WiberDeadLetter } { (Get-WiberQueue q).Waiting }
         $null = Add-DeadJob r
         Measure-Step 'wiber dead send-back' { Invoke-Cli 'dead send-back r.dead --all' } { (Get-WiberQueue r).Waiting }
     }
