@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
+using Wiber.Client.Api;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Pipeline;
 
@@ -18,11 +19,14 @@ internal sealed class BatchedWork<T>(WiberCommand cmdlet, Func<List<T>, Cancella
     /// <summary>Input that is slower than this gets each result before the next item is read.</summary>
     private static readonly TimeSpan SlowPace = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>With -ErrorAction Stop, no item may be processed after one that has failed.</summary>
+    private readonly bool _stopsAtItem = cmdlet.StopsOnError || cmdlet.StopsOnWarning;
     private readonly Lock _gate = new();
     private readonly ConcurrentQueue<Action> _results = new();
     private List<T>? _open;
     private Task _last = Task.CompletedTask;
-    private volatile bool _isStopped;
+    private bool _isStopped;
+    private long _processedCount;
     private long _lastInput;
 
     /// <summary>Queues an item, and writes the results that have arrived.</summary>
@@ -43,7 +47,7 @@ internal sealed class BatchedWork<T>(WiberCommand cmdlet, Func<List<T>, Cancella
         }
 
         // A consumer commits a message when the pipeline has returned from it.
-        WriteResults(waits || ReceiveWiberMessageCommand.IsConsuming || Stopwatch.GetElapsedTime(_lastInput) > SlowPace);
+        WriteResults(waits || _stopsAtItem || ReceiveWiberMessageCommand.IsConsuming || Stopwatch.GetElapsedTime(_lastInput) > SlowPace);
         _lastInput = Stopwatch.GetTimestamp();
     }
 
@@ -65,18 +69,9 @@ internal sealed class BatchedWork<T>(WiberCommand cmdlet, Func<List<T>, Cancella
             cmdlet.AwaitStarted(_last);
         }
 
-        try
+        while (_results.TryDequeue(out Action? write))
         {
-            while (_results.TryDequeue(out Action? write))
-            {
-                write();
-            }
-        }
-        catch (Exception)
-        {
-            // An error has ended the pipeline, for example because of -ErrorAction Stop.
-            _isStopped = true;
-            throw;
+            write();
         }
     }
 
@@ -93,6 +88,7 @@ internal sealed class BatchedWork<T>(WiberCommand cmdlet, Func<List<T>, Cancella
             if (!_isStopped)
             {
                 await run(batch, cmdlet.StopToken).ConfigureAwait(false);
+                _processedCount += batch.Count;
             }
         }
         catch (Exception error) when (batch.Count == 1 && FailureCatalog.Find(error) is { EndsPipeline: false })
@@ -103,7 +99,11 @@ internal sealed class BatchedWork<T>(WiberCommand cmdlet, Func<List<T>, Cancella
         {
             _isStopped = true;
             string target = batch.Count == 1 ? $"{batch[0]}" : $"{batch[0]} to {batch[^1]}";
-            _results.Enqueue(() => cmdlet.Guard(target, () => ExceptionDispatchInfo.Throw(error), isEnd: true));
+            Exception reported = error is WiberApiException api && (_processedCount > 0 || batch.Count > 1)
+                ? new WiberApiException(
+                    api.Code, api.Status, $"stopped at {target}, whose result is unknown, after {_processedCount} items: {api.Detail}", api)
+                : error;
+            _results.Enqueue(() => cmdlet.Guard(target, () => ExceptionDispatchInfo.Throw(reported), isEnd: true));
         }
     }
 }

@@ -113,7 +113,7 @@ public sealed class GetWiberDeadLetterCommand : MessageReadCommand
 /// <remarks>
 /// Each message is appended to its original topic and removed from the dead-letter topic. Only the group that dead-lettered it receives it
 /// again; other groups skip it. If the cmdlet fails partway, run it again: messages are deduplicated.
-/// Without -PassThru, piped letters are republished in batches of up to 500, so a terminating error can follow that many later letters.
+/// Piped letters are republished in batches. With -PassThru, or if errors stop the pipeline, they are republished one at a time.
 /// </remarks>
 /// <example>
 /// <code>Get-WiberDeadLetter orders.dead | Restore-WiberDeadLetter</code>

@@ -9,8 +9,8 @@ namespace Wiber.PowerShell.Messages;
 /// <summary>Deletes individual messages.</summary>
 /// <remarks>
 /// Returns when the deletions are committed. After that, no node returns the messages. The offsets of other messages do not change, and the ID
-/// of a deleted message is still used for deduplication. Piped messages are deleted in batches of up to 500, so a terminating error can follow
-/// that many later deletions.
+/// of a deleted message is still used for deduplication. Piped messages are deleted in batches, or one at a time if errors stop the
+/// pipeline.
 /// </remarks>
 /// <example>
 /// <code>Remove-WiberMessage chat -Partition 0 -Offset 0 -Confirm:$false</code>

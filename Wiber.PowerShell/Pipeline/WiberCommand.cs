@@ -51,6 +51,12 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     /// <summary>Another kind of piped object that the cmdlet resolves itself, such as a group to its topics.</summary>
     internal virtual ObjectKind? RelatedKind => null;
 
+    /// <summary>Whether a non-terminating error can end the pipeline.</summary>
+    internal bool StopsOnError => IsStop("ErrorAction", "ErrorActionPreference");
+
+    /// <summary>Whether a warning can end the pipeline.</summary>
+    internal bool StopsOnWarning => IsStop("WarningAction", "WarningPreference");
+
     /// <summary>Ends what the cmdlet still has open.</summary>
     public void Dispose()
     {
@@ -155,10 +161,7 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     {
         if (text is not null)
         {
-            object? action = MyInvocation.BoundParameters.GetValueOrDefault("WarningAction") ?? GetVariableValue("WarningPreference");
-            bool stops = LanguagePrimitives.TryConvertTo(action, out ActionPreference preference)
-                && preference is ActionPreference.Stop or ActionPreference.Inquire;
-            Action<string> write = stops ? Say : WriteWarning;
+            Action<string> write = StopsOnWarning ? Say : WriteWarning;
             write(text);
         }
     }
@@ -260,6 +263,11 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
 
     /// <summary>Returns text to append to the error message. PowerShell's default error view hides the recommended action.</summary>
     internal virtual string SuggestRemedy(Failure failure) => "";
+
+    private bool IsStop(string parameter, string variable) =>
+        LanguagePrimitives.TryConvertTo(
+            MyInvocation.BoundParameters.GetValueOrDefault(parameter) ?? GetVariableValue(variable), out ActionPreference preference)
+        && preference is ActionPreference.Stop or ActionPreference.Inquire;
 
     private bool CountSkip(bool proceeds)
     {

@@ -33,7 +33,7 @@ Describe 'Piped input that is processed in batches' {
 
     It 'is sent back only as far as a later command takes the results' {
         Add-DeadJob few 50
-        $null = Get-WiberDeadLetter few.dead | Restore-WiberDeadLetter -PassThru | Select-Object -First 5
+        $null = Get-WiberDeadLetter few.dead | Restore-WiberDeadLetter -PassThru -ErrorAction Continue | Select-Object -First 5
         @(Get-WiberDeadLetter few.dead).Count | Should -Be 45
     }
 
@@ -65,10 +65,17 @@ Describe 'Piped input that is processed in batches' {
         (Get-WiberMessage spam).Payload | Should -Be 1200
     }
 
-    It 'is finished although a later command ends the pipeline' {
+    It 'is not deleted after an error that stops the pipeline' {
+        1..100 | Send-WiberMessage kept
+        $positions = 0..9 + 5000 + 10..99 | ForEach-Object { [pscustomobject] @{ Topic = 'kept'; Offset = $_ } }
+        { $positions | Remove-WiberMessage -Confirm:$false -ErrorAction Stop } | Should -Throw '*5000*'
+        (Get-WiberMessage kept).Offset | Should -Be (10..99)
+    }
+
+    It 'is finished although an earlier command fails' {
         1..50 | Send-WiberMessage partial
         $messages = Get-WiberMessage partial
-        { & { $messages; throw 'the source failed' } | Remove-WiberMessage -Confirm:$false } | Should -Throw 'the source failed'
+        { & { $messages; throw 'the source failed' } | Remove-WiberMessage -Confirm:$false -ErrorAction Continue } | Should -Throw 'the source failed'
         Get-WiberMessage partial | Should -BeNullOrEmpty
     }
 

@@ -123,7 +123,7 @@ $all = [ordered] @{
         Add-DeadJob q
         Measure-Step 'Get-WiberDeadLetter' { Get-WiberDeadLetter q.dead | Measure-Item }
         Measure-Step 'wiber dead list' { Invoke-Cli 'dead list q.dead' }
-        Measure-Step 'Restore-WiberDeadLetter' { Get-WiberDeadLetter q.dead | Restore-WiberDeadLetter } { (Get-WiberQueue q).Waiting }
+        Measure-Step 'Restore-WiberDeadLetter' { Get-WiberDeadLetter q.dead | Restore-WiberDeadLetter -ErrorAction Continue } { (Get-WiberQueue q).Waiting }
         $null = Add-DeadJob r
         Measure-Step 'wiber dead send-back' { Invoke-Cli 'dead send-back r.dead --all' } { (Get-WiberQueue r).Waiting }
     }
@@ -135,7 +135,12 @@ $all = [ordered] @{
         Measure-Step 'Complete-WiberMessage, group' { Receive-WiberMessage a -Group g -ManualCommit | Complete-WiberMessage } {
             $items - (Get-WiberConsumerGroup g).Lag
         }
-        Measure-Step 'Remove-WiberMessage' { Get-WiberMessage a | Remove-WiberMessage } { $items - (Get-WiberMessage a | Measure-Item) }
+    }
+    remove = {
+        $null = Invoke-Cli 'send a < rows.txt'
+        Measure-Step 'Remove-WiberMessage' { Get-WiberMessage a | Remove-WiberMessage -ErrorAction Continue } {
+            $items - (Get-WiberMessage a | Measure-Item)
+        }
     }
 
     # These wait for a reply or a process for each item.
