@@ -2,7 +2,6 @@ using Microsoft.Playwright;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Consuming;
 using Wiber.Testing.Jobs;
 using static Microsoft.Playwright.Assertions;
 
@@ -34,15 +33,47 @@ public sealed class FindAndReadTests(DashboardFixture fixture) : DashboardTests(
         await page.VisitAsync("search?text=SOUGHT");
         await Expect(page.Locator(".found-names a")).ToContainTextAsync(["queue sought", "schedule sought-nightly"]);
 
-        await using (await GroupConsumer.JoinAsync(Client, "readers", new() { Topics = ["sought"], Member = "kiln-reader" }))
+        var join = new GroupJoin { Topics = ["sought"], SessionTimeoutMs = 300_000 };
+        await Client.JoinGroupAsync("readers", "kiln-reader", join with { Client = "kiln-app" });
+        GroupAssignment worker = await Client.JoinGroupAsync("sought", "kiln-worker", join with { Queue = true, Client = "kiln-host" });
+        await Cluster.WaitForCatchUpAsync();
+        await page.VisitAsync("search?text=kiln-");
+        await Expect(page.Locator(".found-names a")).ToHaveTextAsync(
+            ["member kiln-app of readers", "worker kiln-host of sought", "member kiln-reader of readers", "worker kiln-worker of sought"]);
+
+        // The link to a client leads to its row.
+        await page.VisitAsync("search?text=wiber.client");
+        await page.Locator(".found-names a", new() { HasText = "client Wiber.Client/" }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Table: Connected clients" })).ToContainTextAsync("Wiber.Client/");
+        string host = await page.Locator("#section-clients tbody .place").First.InnerTextAsync();
+        foreach (string link in (string[])[$"host {host}", "node n2", $"cluster {await page.Locator(".cluster-name").InnerTextAsync()}"])
         {
-            await Cluster.WaitForCatchUpAsync();
-            await page.VisitAsync("search?text=kiln-r");
-            await Expect(page.Locator(".found-names a")).ToHaveTextAsync(["member kiln-reader"]);
+            IPage loaded = await Browser.OpenAsync($"search?text={Uri.EscapeDataString(link.Split(' ', 2)[1])}");
+            await loaded.GetByRole(AriaRole.Link, new() { Name = link, Exact = true }).WaitForAsync();
         }
 
         Assert.Empty(Browser.Complaints);
+        await Client.LeaveGroupAsync("sought", "kiln-worker", worker.JoinedAt);
         await Client.DeleteGroupAsync("sought");
+    }
+
+    [BrowserTheory]
+    [InlineData(200, 0)]
+    [InlineData(201, 1)]
+    public async Task Search_reports_that_it_has_omitted_the_members_of_further_groups(int groups, int hints)
+    {
+        // So many real groups would crowd the lists of the other tests.
+        await Client.PublishAsync("crowd", "x");
+        await Client.JoinGroupAsync("crowd", $"one-of-{groups}", new GroupJoin { Topics = ["crowd"], SessionTimeoutMs = 300_000 });
+        await Cluster.WaitForCatchUpAsync();
+        IPage page = await Browser.NewPageAsync();
+        await page.RouteAsync("**/v1/groups", route => route.FulfillAsync(
+            new() { Json = new { groups = Enumerable.Repeat(new { group = "crowd", memberCount = 1 }, groups) } }));
+
+        await Browser.GoAsync(page, $"search?text=one-of-{groups}");
+
+        await page.GetByText($"member one-of-{groups}").First.WaitForAsync();
+        Assert.Equal(hints, await page.GetByText("Only the members of 200 groups were searched.").CountAsync());
     }
 
     [BrowserTheory]
@@ -200,7 +231,7 @@ public sealed class FindAndReadTests(DashboardFixture fixture) : DashboardTests(
                 tooWide.AddRange(await page.EvaluateAsync<string[]>(findWide));
                 if (Environment.GetEnvironmentVariable("WIBER_SCREENSHOTS") is { Length: > 0 } folder)
                 {
-                    await page.ScreenshotAsync(new() { Path = $"{folder}/{width}-{Array.IndexOf(addresses, address):00}.png" });
+                    await page.ScreenshotAsync(new() { Path = $"{folder}/{width}-{Array.IndexOf(addresses, address):00}.png", FullPage = true });
                 }
             }
         }

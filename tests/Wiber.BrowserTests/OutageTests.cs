@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using Wiber.Client.Api;
@@ -133,16 +134,24 @@ public sealed class OutageTests(DashboardFixture fixture) : IAsyncLifetime
     {
         string leader = await _cluster.WaitForLeaderAsync();
         string follower = _cluster.NodeIds.First(id => id != leader);
-        IPage page = await _browser.OpenAsync("consensus");
+        IPage page = await _browser.OpenAsync("consensus", new() { TimezoneId = "UTC" });
         ILocator arrows = page.Locator(".arrow", new() { HasText = $"{leader} → {follower}" });
         await arrows.First.WaitForAsync(new() { State = WaitForSelectorState.Attached });
 
         await _cluster.Client.IsolateAsync(_cluster.Address(follower).ClientUri);
+        var isolated = TimeOnly.FromDateTime(DateTime.UtcNow.AddMilliseconds(50));
 
-        await arrows.And(page.Locator(".msg-lost")).First.WaitForAsync(new() { State = WaitForSelectorState.Attached });
-        string[] titles = await arrows.EvaluateAllAsync<string[]>(
-            "all => all.sort((a, b) => a.x1.baseVal.value - b.x1.baseVal.value).map(each => each.textContent)");
-        Assert.EndsWith(", lost", titles[^1], StringComparison.Ordinal);
+        // After a few seconds, the leader's own sends fail. Until then, only the receiver knows that it drops them.
+        string[] since = [];
+        await TestCluster.WaitUntilAsync(
+            async () =>
+            {
+                since = [.. (await arrows.AllTextContentsAsync()).Where(
+                    title => TimeOnly.Parse(title.Split(' ')[0], CultureInfo.InvariantCulture).IsBetween(isolated, isolated.AddHours(1)))];
+                return since.Length >= 3;
+            },
+            "three messages to the isolated node");
+        Assert.All(since, title => Assert.EndsWith(", lost", title, StringComparison.Ordinal));
     }
 
     [BrowserFact]

@@ -59,6 +59,19 @@ public sealed class SecurePageTests(DashboardFixture fixture, SecurePageTests.Fi
         Assert.Empty(_browser.Complaints);
     }
 
+    [BrowserTheory]
+    [InlineData(ApiRole.Admin, "monitor")]
+    [InlineData(ApiRole.Monitor, "monitor")]
+    [InlineData(ApiRole.Read, "read")]
+    public async Task Search_finds_the_tokens_that_the_caller_may_see(ApiRole role, string token)
+    {
+        IPage page = await _browser!.OpenAsync($"search?text={token}", LogIn(secure.Security.Tokens[role]));
+
+        await page.GetByRole(AriaRole.Link, new() { Name = $"token {token}", Exact = true }).ClickAsync();
+
+        await page.Locator("tbody .name:visible", new() { HasText = token }).First.WaitForAsync();
+    }
+
     [BrowserFact]
     public async Task A_limited_token_finds_all_of_its_topics_and_nothing_else()
     {
@@ -160,6 +173,7 @@ public sealed class SecurePageTests(DashboardFixture fixture, SecurePageTests.Fi
         [
             "GET /v1/topics/payroll/messages", "GET /cluster/dead-letters/payroll", "GET /dm/payroll/history", "POST /dm/shop.000",
             "DELETE /v1/topics/shop.000", "GET /ws/node/n1/logs", "POST /cluster/start", "POST /cluster/stop", "POST /cluster/node/n1/resume",
+            "GET /live/clients",
         ];
         using var http = new HttpClient { BaseAddress = secure.Address, DefaultRequestHeaders = { Authorization = new("Bearer", token) } };
         foreach (string[] route in routes.Select(each => each.Split(' ')))

@@ -111,6 +111,74 @@ public sealed class WrongDataTests(DashboardFixture fixture) : DashboardTests(fi
     }
 
     [BrowserTheory]
+    [InlineData("anew-a", "queues/anew-a", ".job-payload")]
+    [InlineData("anew-b", "queues/anew-b", ".about a")]
+    [InlineData("anew-c", "queues/anew-c?job=anew-c@0", "dialog h2")]
+    public async Task A_job_of_a_deleted_queue_is_not_confused_with_that_of_its_successor(string queue, string address, string click)
+    {
+        await Client.CreateQueueAsync(queue);
+        await Client.StartJobsAsync(queue, ["the old job"]);
+        await Cluster.WaitForCatchUpAsync();
+        IPage page = await Browser.OpenAsync(address);
+        await page.Locator(click).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("the old job");
+        string link = page.Url.Split('#')[1];
+        await page.ClickButtonAsync("Cancel job");
+
+        await Client.DeleteGroupAsync(queue);
+        await Client.DeleteTopicAsync(queue);
+        await Client.CreateQueueAsync(queue);
+        await Client.StartJobsAsync(queue, ["the new job"]);
+        await Cluster.WaitForCatchUpAsync();
+        await page.GetByRole(AriaRole.Dialog).GetByText("Cancel jobs").ClickAsync();
+
+        await page.Locator(".toast.failed").WaitForAsync();
+        Assert.Equal(JobStatus.Waiting, Assert.Single((await Client.GetJobsAsync(queue)).Jobs).Status);
+        IPage colleague = await Browser.OpenAsync(link);
+        await Expect(colleague.GetByRole(AriaRole.Dialog)).ToContainTextAsync("was recreated");
+        await Expect(colleague.Button("Cancel job")).ToBeDisabledAsync();
+        await Client.DeleteGroupAsync(queue);
+    }
+
+    [BrowserFact]
+    public async Task The_link_to_a_delayed_job_still_opens_it_when_it_is_due()
+    {
+        await Client.CreateQueueAsync("later");
+        await Client.StartJobsAsync("later", [OutgoingMessage.Text("its payload") with { Id = "soon", Delay = TimeSpan.FromHours(1) }]);
+        await Cluster.WaitForCatchUpAsync();
+        IPage page = await Browser.OpenAsync("queues/later?job=soon");
+        await Expect(page.GetByRole(AriaRole.Dialog)).ToContainTextAsync("postponed");
+        string link = page.Url.Split('#')[1];
+
+        await page.GetByRole(AriaRole.Dialog).GetByText("Retry now").ClickAsync();
+        await page.Locator(".job-list").GetByText("waiting").WaitForAsync();
+
+        IPage colleague = await Browser.OpenAsync(link);
+        await Expect(colleague.GetByRole(AriaRole.Dialog)).ToContainTextAsync("its payload");
+        await Client.DeleteGroupAsync("later");
+    }
+
+    [BrowserFact]
+    public async Task Send_back_skips_the_letter_of_a_cancelled_job()
+    {
+        await Client.CreateQueueAsync("refunds", new QueuePolicy { Attempts = 1 });
+        await Client.StartJobsAsync("refunds", ["unwanted", "wanted"]);
+        await DeadJobs.EndAsync(Client, "refunds", 2, job => job.Offset == 0 ? "fraud" : "timeout");
+        await Client.CancelFailedJobsAsync("refunds", new JobFilter { Error = "fraud" });
+        await Cluster.WaitForCatchUpAsync();
+        IPage page = await Browser.OpenAsync("dead/refunds.dead");
+        await Expect(page.Locator(".letters tbody tr")).ToHaveCountAsync(2);
+        await page.GetByLabel("Select all on this page").CheckAsync();
+
+        await page.ClickButtonAsync("Send back");
+
+        string result = await page.Locator(".toast", new() { HasText = "sent back" }).InnerTextAsync();
+        Assert.Equal(["wanted"], (await Client.GetJobsAsync("refunds")).Jobs.Select(job => job.Preview));
+        Assert.Contains("sent back 1 dead letter; 1 failed: the job was cancelled", result, StringComparison.Ordinal);
+        await Client.DeleteGroupAsync("refunds");
+    }
+
+    [BrowserTheory]
     [InlineData("chat/again-chat", ".said p", "new 1,new 2,new 3")]
     [InlineData("messages/again-list", ".messages .payload", "new 3,new 2,new 1")]
     [InlineData("messages/again-live?live=true", ".messages .payload", "new 3,new 2,new 1")]

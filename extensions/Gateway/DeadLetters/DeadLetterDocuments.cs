@@ -83,8 +83,7 @@ internal sealed record LetterPlace(int Partition, long Offset, int? TopicNumber 
 /// <param name="Done">Letters that were sent back, or removed.</param>
 /// <param name="Kept">Those of them that are still among the dead letters: the gateway's token may not delete.</param>
 /// <param name="Errors">The others.</param>
-/// <param name="Warnings">One for each cancelled job that runs again.</param>
-internal sealed record LettersDone(int Done, int Kept, IReadOnlyList<LetterError> Errors, IReadOnlyList<string> Warnings);
+internal sealed record LettersDone(int Done, int Kept, IReadOnlyList<LetterError> Errors);
 
 /// <summary>Why nothing came of a letter.</summary>
 internal sealed record LetterError(int Partition, long Offset, string Error);

@@ -79,13 +79,12 @@ internal sealed class DeadLettersEndpoint(GatewayContext gateway)
         await JsonAnswer.WriteAsync(context, result, GatewayJsonContext.Default.LettersDone);
     }
 
-    /// <summary>As <c>wiber dead send-back</c> with ascending offsets: one at a time, and none overtakes a letter that has failed.</summary>
+    /// <summary>As <c>wiber dead send-back --all</c>: one at a time, none overtakes a letter that has failed, and no cancelled job runs.</summary>
     private async Task<LettersDone> ChangeAsync(
         string topic, IEnumerable<LetterPlace> chosen, bool sendsBack, CancellationToken cancellationToken)
     {
         (int done, int kept, bool isStopped) = (0, 0, false);
         List<LetterError> errors = [];
-        List<string> warnings = [];
         foreach (LetterPlace place in chosen.Distinct().OrderBy(each => (each.Partition, each.Offset)))
         {
             if (isStopped)
@@ -97,11 +96,15 @@ internal sealed class DeadLettersEndpoint(GatewayContext gateway)
             try
             {
                 DeadLetter letter = await ReadAsync(topic, place, cancellationToken);
+                if (sendsBack && await gateway.Client.FindSendBackWarningAsync(letter, cancellationToken) is not null)
+                {
+                    errors.Add(new LetterError(place.Partition, place.Offset, "the job was cancelled; to run it anyway, start a new job with its payload"));
+                    continue;
+                }
+
                 if (sendsBack)
                 {
-                    string? warning = await gateway.Client.FindSendBackWarningAsync(letter, cancellationToken);
                     kept += (await gateway.Client.SendBackAsync(letter, cancellationToken)).IsRemoved ? 0 : 1;
-                    warnings.AddRange(warning is null ? [] : [warning]);
                 }
                 else
                 {
@@ -117,7 +120,7 @@ internal sealed class DeadLettersEndpoint(GatewayContext gateway)
             }
         }
 
-        return new LettersDone(done, kept, errors, warnings);
+        return new LettersDone(done, kept, errors);
     }
 
     private async Task<DeadLetter> ReadAsync(string topic, LetterPlace place, CancellationToken cancellationToken)

@@ -7,6 +7,7 @@ using Wiber.Gateway.Cluster;
 using Wiber.Gateway.Conversations;
 using Wiber.Gateway.Importing;
 using Wiber.Gateway.Live;
+using Wiber.Gateway.Live.Feeds;
 using Wiber.Gateway.Logs;
 using Wiber.Gateway.Proxy;
 using Wiber.Gateway.Security;
@@ -36,6 +37,7 @@ internal sealed class GatewayRoutes(WebApplication app, GatewayScope admins, ILo
         Post("/live/jobs/{action}", scope => new JobChangeEndpoint(scope.Gateway).HandleAsync);
         Get("/live/causes", scope => new JobsEndpoint(scope.Gateway).HandleCausesAsync);
         Get("/live/search", scope => new JobsEndpoint(scope.Gateway).HandleSearchAsync);
+        Get("/live/clients", scope => new ClientsFeed(scope.Gateway).HandleAsync);
         Get("/live/duration", _ => DurationEndpoint.HandleAsync);
         Post("/live/rights", scope => new RightsEndpoint(scope.Gateway).HandleAsync);
         Get("/live/topics/{topic}", scope => new TopicEndpoint(scope.Gateway).HandleAsync);

@@ -154,6 +154,9 @@ internal sealed record JobView(
 {
     private const int ShortNameCharsMax = 24;
 
+    /// <summary>The topic number for a link. It is null for a delayed job, which moves to another topic when it is due.</summary>
+    public int? Incarnation => Job.ToRange().TopicNumber;
+
     public static JobView[] Of(IReadOnlyList<QueueJob> jobs)
     {
         string[] names = [.. jobs.Select(JobNames.Of)];

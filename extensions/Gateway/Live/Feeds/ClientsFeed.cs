@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Microsoft.AspNetCore.Http;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
@@ -17,13 +18,19 @@ internal sealed class ClientsFeed(GatewayContext gateway) : ILiveFeed
 
     public TimeSpan Interval => TimeSpan.FromSeconds(2);
 
-    public async Task<byte[]?> LookAsync(CancellationToken cancellationToken)
+    public async Task<byte[]?> LookAsync(CancellationToken cancellationToken) =>
+        JsonSerializer.SerializeToUtf8Bytes(await ReadAsync(cancellationToken), GatewayJsonContext.Default.ClientsFrame);
+
+    /// <summary><c>GET /live/clients</c>.</summary>
+    public async Task HandleAsync(HttpContext context) =>
+        await JsonAnswer.WriteAsync(context, await ReadAsync(context.RequestAborted), GatewayJsonContext.Default.ClientsFrame);
+
+    private async Task<ClientsFrame> ReadAsync(CancellationToken cancellationToken)
     {
         gateway.RequireAdmin();
         NodeClients[] nodes = await Task.WhenAll(gateway.Cluster.Nodes.Select(node => AskAsync(node, cancellationToken)));
         (TokenHolder[]? tokens, string? problem) = await ListTokensAsync(cancellationToken);
-        return JsonSerializer.SerializeToUtf8Bytes(
-            new ClientsFrame(nodes, tokens, problem), GatewayJsonContext.Default.ClientsFrame);
+        return new ClientsFrame(nodes, tokens, problem);
     }
 
     private async Task<NodeClients> AskAsync(NodeConfig node, CancellationToken cancellationToken)

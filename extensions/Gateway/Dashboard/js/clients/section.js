@@ -55,7 +55,7 @@ function clientsPanel(app) {
 }
 
 /** @param {{ address?: string }} client */
-function hostOf({ address }) {
+export function hostOf({ address }) {
   return address?.replace(/:\d+$/, '') ?? '–';
 }
 

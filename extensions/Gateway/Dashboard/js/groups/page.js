@@ -13,6 +13,7 @@ import { problemList } from '../core/problems.js';
 import { groupChanged, removed } from '../core/results.js';
 import { guard } from '../core/rights.js';
 import { placeOf } from '../messages/identity.js';
+import { jobAddress } from '../queues/states.js';
 import { groupCommands } from './commands.js';
 import { groupProblems } from './list.js';
 import { askReset } from './reset.js';
@@ -23,7 +24,7 @@ import { askReset } from './reset.js';
  * @typedef {{ member: string, client?: string, topics: string[], partitionCount: number, running?: number, sessionTimeoutMs: number }} Member
  * @typedef {{ group: string, kind?: 'wiber' | 'kafka', lag: number, paused?: boolean, expired?: number, partitions: Partition[],
  *   members: Member[], jobs?: object }} Group
- * @typedef {{ topic: string, partition: number, offset: number, timestamp: string, name: string }} Oldest
+ * @typedef {{ topic: string, topicNumber: number | null, partition: number, offset: number, timestamp: string, name: string }} Oldest
  * @typedef {{ head: any, group: Group, workerNames: Record<string, string>, lags: { at: number, value: number }[],
  *   oldest: Oldest | null }} Reading
  */
@@ -115,7 +116,7 @@ export function groupPage({ noun, factNames, draw, hide, start }) {
     }
 
     const { topic, partition, offset, timestamp } = oldest;
-    oldestLink.href = noun === 'queue' ? addressOf(section, [name], { id: oldest.name })
+    oldestLink.href = noun === 'queue' ? jobAddress(name, oldest.name, oldest.topicNumber)
       : addressOf('messages', [topic], { offset, partition, open: placeOf(oldest) });
     setText(oldestLink, noun === 'queue' ? oldest.name : `${topic}/${partition} @ ${offset}`);
     const ageMs = Date.now() - Date.parse(timestamp);

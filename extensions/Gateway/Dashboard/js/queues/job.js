@@ -21,7 +21,7 @@ import { describeRun, jobAddress, runAddress, tones } from './states.js';
  *   workerName?: string, since?: string, nextRetry?: string, lastError?: string,
  *   time?: string, failedAt?: string, errorSummary?: string, progress?: string, lastAttempt?: Attempt, changedBy?: string, changedAt?: string,
  *   parent?: string, waitsFor?: string, rateLimitedUntil?: string, followUpLevel?: number,
- *   run?: import('./states.js').RunSummary, canRetry: boolean, canCancel: boolean }} Job
+ *   run?: import('./states.js').RunSummary, incarnation: number | null, canRetry: boolean, canCancel: boolean }} Job
  * @typedef {{ job: Job }} JobView The node's job, beside the values that the gateway adds.
  */
 
@@ -79,9 +79,10 @@ export function jobRow(job, choose, showJob) {
  * The dialog reads its job itself, because a job that changes its state can leave the list.
  * @param {string} queue
  * @param {string} name
- * @param {{ known?: Job, live: import('../core/live.js').Live, closed: () => void }} options `closed` can be called more than once
+ * @param {{ known?: Job, incarnation: string | null, live: import('../core/live.js').Live, found: (job: Job) => void,
+ *   closed: () => void }} options `closed` can be called more than once
  */
-export function showDetails(queue, name, { known: job, live, closed }) {
+export function showDetails(queue, name, { known: job, incarnation, live, found, closed }) {
   // The event `close` is asynchronous, so it can arrive after the user's next action.
   const close = () => {
     dialog.close();
@@ -96,12 +97,12 @@ export function showDetails(queue, name, { known: job, live, closed }) {
   const retry = guard(button('Retry now', 'plain', run('retry')), `Read:Group:${queue}`);
   const cancel = guard(button('Cancel job', 'danger', run('cancel')), `Read:Group:${queue}`);
   const [runLink, messageLink] = ['Open run', 'Open message'].map(text => h('a', { class: 'button', text, hidden: true, on: { click: close } }));
-  const copy = button('Copy link', 'plain', () => copyText(new URL(jobAddress(queue, name), location.href).href));
+  const copy = button('Copy link', 'plain', () => copyText(new URL(jobAddress(queue, name, job ? job.incarnation : incarnation), location.href).href));
   const staleness = h('p', { class: 'hint', role: 'status', text: 'Loading …' });
   const facts = h('dl', { class: 'detail' });
   const [payload, error] = [textBlock(), textBlock()];
   const output = outputBlock(live, () => poll.start());
-  const poll = new Poll(signal => read(queue, name, job, signal), show, failure => {
+  const poll = new Poll(signal => read(queue, name, incarnation, job, signal), show, failure => {
     setText(staleness, job ? describeRefresh(failure) : failure.message);
     setClass(staleness, 'bad');
     setHidden(staleness, false);
@@ -116,6 +117,7 @@ export function showDetails(queue, name, { known: job, live, closed }) {
     const { topic, partition, offset } = job;
     const runId = job.run?.id ?? job.waitsFor ?? job.parent;
     if (!facts.nextSibling) {
+      found(job);
       facts.after(...(job.state === 'running' ? [output, payload, error] : [payload, error, output]).map(each => each.element));
     }
 
@@ -155,17 +157,20 @@ export function showDetails(queue, name, { known: job, live, closed }) {
  * Finds a job by its name once, and then by its position.
  * @param {string} queue
  * @param {string} name
+ * @param {string | null} incarnation
  * @param {Job | undefined} known
  * @param {AbortSignal} signal
  */
-async function read(queue, name, known, signal) {
-  const view = known ? await post('/live/job', referenceOf(known), signal)
-    : (await get(path`/live/groups/${queue}/jobs` + query({ id: name }), signal)).jobs[0];
-  if (!view) {
-    throw new Error(`The queue ${queue} has no job ${name}.`);
+async function read(queue, name, incarnation, known, signal) {
+  /** @type {JobView[]} */
+  const views = known ? [await post('/live/job', referenceOf(known), signal)]
+    : (await get(path`/live/groups/${queue}/jobs` + query({ id: name }), signal)).jobs;
+  const job = views.map(jobOf).find(each => !incarnation || String(each.incarnation) === incarnation);
+  if (!job) {
+    throw new Error(views.length > 0 ? `The queue ${queue} was recreated, and ${name} is now another job.` : `The queue ${queue} has no job ${name}.`);
   }
 
-  return jobOf(view);
+  return job;
 }
 
 /**

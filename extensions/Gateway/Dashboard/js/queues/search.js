@@ -1,5 +1,6 @@
 // Finds jobs in all queues, and other resources by their names: #search?text=c1500.
 
+import { hostOf } from '../clients/section.js';
 import { addressOf, note } from '../core/address.js';
 import { get, path, query as queryOf } from '../core/api.js';
 import { button } from '../core/controls.js';
@@ -19,12 +20,13 @@ export function searchSection(app) {
   const text = /** @type {HTMLInputElement} */ (h(
     'input', { type: 'search', autocomplete: 'off', data: { key: 'filter' }, on: { change: find } }));
   const names = h('p', { class: 'panel-tools found-names' });
-  const frame = panel({ title: 'Search', hint: 'Find a job in any queue, or a queue, schedule, topic, group, worker or node', className: 'job-search' },
+  const frame = panel({ title: 'Search', hint: 'Find a job in any queue, or a queue, schedule, topic, group, worker, client, token or node', className: 'job-search' },
     h('div', { class: 'filter' }, field('A name, or a part of a job’s id, key or error', text), button('Search', 'primary', find)), names);
 
   /** @type {string | null} */
   let wanted = null;
-  const poll = new Poll(signal => findNames(app, wanted ?? '', signal), links => {
+  const hasState = new Promise(resolve => app.live.on('state', resolve));
+  const poll = new Poll(signal => hasState.then(() => findNames(app.state, wanted ?? '', signal)), links => {
     names.replaceChildren(...links);
 
     // Finding a schedule downloads all of them, so only a failure is repeated.
@@ -65,12 +67,12 @@ export function searchSection(app) {
 }
 
 /**
- * @param {any} app
+ * @param {{ cluster: string, nodes: { id: string }[], limitedToken: string | null }} state
  * @param {string} text
  * @param {AbortSignal} signal
  * @returns {Promise<Element[]>} links, the shortest names first
  */
-async function findNames(app, text, signal) {
+async function findNames(state, text, signal) {
   if (text === '' || text.length > nameCharsMax) {
     return [];
   }
@@ -80,38 +82,57 @@ async function findNames(app, text, signal) {
 
   /** @type {Record<string, any[]>[]} */
   const [{ groups }, { schedules }, { topics }, { transactions }] = await Promise.all(routes.map(route => get(route, signal)));
+  const [{ members, isPartial }, clients] = await Promise.all([listMembers(signal), listClients(state.limitedToken, signal)]);
 
-  const { members, isPartial } = await listMembers(signal);
-
-  /** @type {string[][]} */
+  /** @type {string[][]} The kind, the name, the address, and what tells equal names apart. */
   const all = [
     ...groups.map(({ group, jobs }) => jobs ? ['queue', group, addressOf('queues', [group])] : ['group', group, addressOf('groups', [group])]),
     ...schedules.map(({ name }) => ['schedule', name, addressOf('schedules', [], { filter: name })]),
     ...topics.filter(({ topic, queue }) => !queue || (topic === text && topic !== queue)).map(({ topic }) => ['topic', topic, addressOf('topics', [topic])]),
-    ...(app.state?.nodes ?? []).map((/** @type {{ id: string }} */ { id }) => ['node', id, addressOf('cluster', [id])]),
+    ['cluster', state.cluster, addressOf('cluster')],
+    ...state.nodes.map(({ id }) => ['node', id, addressOf('cluster', [id])]),
     ...members,
-    ...transactions.map(({ transactionalId }) => ['transaction', transactionalId ?? '', addressOf('transactions')]),
+    ...clients,
+    ...transactions.map(({ transactionalId }) => ['transaction', transactionalId, addressOf('transactions')]),
   ];
-  const found = all.filter(([, name]) => name.toLowerCase().includes(text.toLowerCase())).sort((a, b) => a[1].length - b[1].length);
+  const found = new Map(all.filter(([, name]) => name?.toLowerCase().includes(text.toLowerCase())).sort((a, b) => a[1].length - b[1].length)
+    .map(([kind, name, href, suffix = '']) => [`${kind} ${name}${suffix}`, href]));
   return [
-    ...found.slice(0, namesMax).map(([kind, name, href]) => h('a', { href, text: `${kind} ${name}` })),
-    ...found.length > namesMax ? [h('span', { class: 'hint', text: 'More names match; type more of yours.' })] : [],
+    ...[...found].slice(0, namesMax).map(([label, href]) => h('a', { href, text: label })),
+    ...found.size > namesMax ? [h('span', { class: 'hint', text: 'More names match; type more of yours.' })] : [],
     ...isPartial ? [h('span', { class: 'hint', text: `Only the members of ${describedGroupsMax} groups were searched.` })] : [],
   ];
 }
 
-/**
- * @param {AbortSignal} signal
- * @returns {Promise<{ members: string[][], isPartial: boolean }>} the kind, name and address of each worker and group member
- */
+/** @param {AbortSignal} signal */
 async function listMembers(signal) {
   /** @type {Record<string, any[]>} */
   const { groups } = await get('/v1/groups', signal);
   const active = groups.filter(({ memberCount }) => memberCount > 0);
 
-  /** @type {{ group: string, jobs?: object, members: { member: string }[] }[]} */
-  const described = await Promise.all(active.slice(0, describedGroupsMax).map(({ group }) => get(path`/v1/groups/${group}`, signal)));
-  const found = described.flatMap(({ group, jobs, members }) =>
-    members.map(({ member }) => [jobs ? 'worker' : 'member', member, addressOf(jobs ? 'queues' : 'groups', [group])]));
-  return { members: found, isPartial: active.length > describedGroupsMax };
+  /** @type {import('../groups/page.js').Reading[]} */
+  const described = await Promise.all(active.slice(0, describedGroupsMax).map(({ group }) => get(path`/live/groups/${group}`, signal)));
+  const members = described.flatMap(({ group: { group, jobs, members: all }, workerNames }) => all
+    .flatMap(({ member, client = '' }) => [jobs ? workerNames[member] : member, client])
+    .map(name => [jobs ? 'worker' : 'member', name, addressOf(jobs ? 'queues' : 'groups', [group]), ` of ${group}`]));
+  return { members, isPartial: active.length > describedGroupsMax };
+}
+
+/**
+ * Only an unrestricted admin may see the clients and all tokens, and only a cluster with tokens has quotas.
+ * @param {string | null} limitedToken
+ * @param {AbortSignal} signal
+ */
+async function listClients(limitedToken, signal) {
+  /** @type {{ nodes: { clients: { name: string, address?: string }[] }[], tokens: { name: string }[] | null, tokensProblem?: string }} */
+  const { nodes, tokens, tokensProblem } = limitedToken ? { nodes: [], tokens: [{ name: limitedToken }] } : await get('/live/clients', signal);
+
+  /** @type {{ usage: { owner: string }[] }} */
+  const { usage } = tokens || tokensProblem ? await get('/v1/quotas', signal) : { usage: [] };
+  const link = (/** @type {string} */ kind, /** @type {string} */ name, section = 'clients') => [kind, name, addressOf(section, [], { filter: name })];
+  return [
+    ...nodes.flatMap(node => node.clients).flatMap(client => [link('client', client.name), link('host', hostOf(client))]),
+    ...(tokens ?? []).map(({ name }) => link('token', name, limitedToken ? 'quotas' : 'clients')),
+    ...usage.map(({ owner }) => link('token', owner, 'quotas')),
+  ];
 }

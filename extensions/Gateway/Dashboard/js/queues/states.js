@@ -28,8 +28,9 @@ export const runAddress = run => addressOf('schedules', [run]);
 /**
  * @param {string} queue
  * @param {string} job its name
+ * @param {number | string | null} [incarnation] the number of its topic
  */
-export const jobAddress = (queue, job) => addressOf('queues', [queue], { job });
+export const jobAddress = (queue, job, incarnation) => addressOf('queues', [queue], { job, incarnation });
 
 /** @param {RunSummary} run */
 export const runDuration = ({ startedAt, endedAt }) =>
