@@ -52,8 +52,11 @@ internal sealed partial class FeedLoop(ILiveFeed feed, ILogger logger, Cancellat
             {
                 Begin();
             }
-
-            SetPace();
+            else if (_timer is { } timer && timer.Period > feed.Interval)
+            {
+                // The newest frame of an idle feed is old, so it is replaced at once.
+                timer.Period = TimeSpan.FromMilliseconds(1);
+            }
         }
     }
 
@@ -106,16 +109,16 @@ internal sealed partial class FeedLoop(ILiveFeed feed, ILogger logger, Cancellat
     {
         await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         using var timer = new PeriodicTimer(Timeout.InfiniteTimeSpan);
-        lock (_sync)
-        {
-            _timer = timer;
-            SetPace();
-        }
-
         try
         {
             do
             {
+                lock (_sync)
+                {
+                    _timer = timer;
+                    SetPace();
+                }
+
                 await LookAsync(cancellationToken);
             }
             while (await timer.WaitForNextTickAsync(cancellationToken));

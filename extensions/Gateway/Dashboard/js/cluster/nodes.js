@@ -86,7 +86,7 @@ function makeCard(node) {
   parts.element = h('li', { class: 'node', data: { node: node.id } },
     h('div', { class: 'node-head' },
       h('h3', { text: node.id }), parts.role,
-      h('span', { class: 'node-url', text: node.url.replace('http://', '') })),
+      h('span', { class: 'node-url', title: node.url, text: node.url.replace(/^https?:\/\//, '') })),
     parts.note,
     h('dl', { class: 'node-facts foldable' },
       term('Term', parts.term, 'Increases with each election'),

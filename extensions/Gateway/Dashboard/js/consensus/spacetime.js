@@ -121,7 +121,7 @@ export function spaceTimePanel(app) {
     plot.replaceChildren(
       ...nodes.flatMap(id => lane(id, y(id), x, until, spanMs)),
       ...arrows.flatMap(arrow => arrowElements(arrow, x, y)),
-      ...[0, 0.25, 0.5, 0.75].map(part => s('text', {
+      ...(width < 500 ? [0, 0.5] : [0, 0.25, 0.5, 0.75]).map(part => s('text', {
         class: 'tick', x: x(until - part * spanMs), y: height - 4, 'text-anchor': part === 0 ? 'end' : 'middle', text: clock(until - part * spanMs),
       })));
   }

@@ -52,7 +52,7 @@ function line(fields, isCut) {
   return fields.length === 0 ? null : h('span', { class: 'headers' },
     ...fields.slice(0, fieldsMax).map(([name, text]) => h('span', { class: 'header' },
       h('span', { class: 'header-name', text: name }), ' ', short(text))),
-    fields.length > fieldsMax || isCut ? ' …' : null);
+    fields.length > fieldsMax || (isCut && fields.at(-1)[1].length <= valueCharsMax) ? ' …' : null);
 }
 
 function short(text) {
