@@ -50,6 +50,7 @@ public sealed class CommandTests(DashboardFixture fixture) : DashboardTests(fixt
         var start = new ProcessStartInfo("bash", ["-c", command]) { RedirectStandardError = true };
         start.Environment["PATH"] = $"{folder}:{Environment.GetEnvironmentVariable("PATH")}";
         start.Environment[ClusterConfig.PathVariable] = Cluster.Config.FilePath;
+        start.Environment["WIBER_TOKEN"] = Token;
         using Process shell = Process.Start(start)!;
         string errors = await shell.StandardError.ReadToEndAsync();
         await shell.WaitForExitAsync();

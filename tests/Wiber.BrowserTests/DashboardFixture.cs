@@ -19,6 +19,9 @@ public sealed class DashboardFixture : IAsyncLifetime
 
     internal TestCluster Cluster { get; private set; } = null!;
 
+    /// <summary>The admin token of the shared cluster, or null if it has no tokens.</summary>
+    internal string? Token => _security?.AdminToken;
+
     public async Task InitializeAsync()
     {
         if (Chromium.FilePath is not null)

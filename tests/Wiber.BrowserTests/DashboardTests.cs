@@ -9,6 +9,8 @@ public abstract class DashboardTests(DashboardFixture fixture) : IAsyncLifetime
 {
     private protected TestCluster Cluster => fixture.Cluster;
 
+    private protected string? Token => fixture.Token;
+
     private protected DashboardBrowser Browser { get; private set; } = null!;
 
     public async Task InitializeAsync()

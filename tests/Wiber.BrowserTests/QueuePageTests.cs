@@ -76,7 +76,7 @@ public sealed class QueuePageTests(DashboardFixture fixture) : DashboardTests(fi
         await page.Keyboard.PressAsync("Escape");
 
         await queue.Locator(".about").GetByRole(AriaRole.Link, new() { Name = "frames@1" }).ClickAsync();
-        await Expect(page.Locator(".job-payload")).ToHaveTextAsync(["frame 1"]);
+        await Expect(page.GetByRole(AriaRole.Dialog, new() { Name = "Job frames@1" })).ToContainTextAsync("frame 1");
         Assert.Empty(Browser.Complaints);
     }
 
