@@ -18,7 +18,7 @@ public sealed class OutageTests(DashboardFixture fixture) : IAsyncLifetime
 {
     private const string NoMajority = "The cluster has no majority";
 
-    private static readonly Regex Changes = new("^(Start job|Retry|Cancel|Delete|Empty|Settings|New topic|Publish|Reset|Send back|Remove|Run now)");
+    private static readonly Regex Changes = new(@"^(Start job|Retry|Cancel|Delete|Empty|Settings|New topic|Publish|Reset|Send back|Remove|Run now)\b");
 
     private TestCluster _cluster = null!;
     private GatewayHost? _gateway;
