@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
@@ -12,7 +13,7 @@ namespace Wiber.Node.Api.Jobs;
 
 /// <summary>
 /// Builds one page of a search. Its passes over all queues find the job that the text names, the failed jobs, the cancelled jobs by
-/// their errors, and all other jobs in the log by their IDs and keys.
+/// their errors, all other jobs in the log by their IDs and keys, and done jobs by the workers in their records.
 /// </summary>
 internal sealed class JobSearch(MessageBroker broker, Caller caller, string text, int limit)
 {
@@ -32,7 +33,7 @@ internal sealed class JobSearch(MessageBroker broker, Caller caller, string text
     /// <param name="first">The position of the first job to examine.</param>
     public JobPage Run(JobReader[] queues, QueueCursor first)
     {
-        for (; first.Stage < 4; first = new QueueCursor(first.Stage + 1, default, ""))
+        for (; first.Stage < 5; first = new QueueCursor(first.Stage + 1, default, ""))
         {
             foreach (JobReader reader in queues.Where(each => first.Reaches(each.Queue)))
             {
@@ -44,7 +45,8 @@ internal sealed class JobSearch(MessageBroker broker, Caller caller, string text
                     0 => AddNamed(reader, start),
                     1 => SearchErrors(reader, start, status: null),
                     2 => SearchErrors(reader, start, JobStatus.Cancelled),
-                    _ => SearchLog(reader, start),
+                    3 => SearchLog(reader, start),
+                    _ => SearchRecords(reader, start),
                 };
                 if (end is { } next)
                 {
@@ -62,6 +64,10 @@ internal sealed class JobSearch(MessageBroker broker, Caller caller, string text
         _found.Count == limit || _budget <= 0 || _readBytes + reader.ReadBytes >= JobReader.ReadBytesMax;
 
     private bool HasText(string? field) => field is not null && ErrorCause.Contains(field, text);
+
+    /// <summary>A worker needs its whole name or host, because any short number is a part of some process ID.</summary>
+    private bool IsWorker(string? name) =>
+        text.Equals(name, StringComparison.OrdinalIgnoreCase) || name?.StartsWith($"{text}/", StringComparison.OrdinalIgnoreCase) == true;
 
     /// <summary>Finds a job by a name that its message does not contain: a handle, a generated ID or QUEUE/ID.</summary>
     private (string Topic, FoundJob Job)? FindNamed(JobReader reader)
@@ -116,9 +122,10 @@ internal sealed class JobSearch(MessageBroker broker, Caller caller, string text
     private bool MatchesFailure(JobReader reader, string topic, FoundJob job)
     {
         bool isFailed = FailedJobScan.Includes(job.Status);
-        return ((isFailed || job.Status == JobStatus.Cancelled) && ErrorCause.Mentions(reader.ReadError(topic, job), text))
-            || (isFailed && reader.FindMessage(topic, job) is { } message
-                && (HasText(message.Id) || (message.Key is { } key && HasText(Encoding.UTF8.GetString(key)))));
+        JobNote note = (job.State ?? default).Details;
+        bool hasWorker = IsWorker(WorkerName.Of(note.Worker, client: null)) || IsWorker(note.Client);
+        return ((isFailed || job.Status == JobStatus.Cancelled) && (hasWorker || ErrorCause.Mentions(reader.ReadError(topic, job), text)))
+            || (isFailed && HasIdOrKey(reader, topic, job));
     }
 
     /// <summary>Returns the position at which the page ended, or null at the end of the queue.</summary>
@@ -164,6 +171,72 @@ internal sealed class JobSearch(MessageBroker broker, Caller caller, string text
 
         return null;
     }
+
+    /// <summary>Searches the records of attempts. A position has the number of the jobs' topic, and an offset in their output topic.</summary>
+    private JobId? SearchRecords(JobReader reader, JobId first)
+    {
+        bool Matches(in MessageView record)
+        {
+            _budget--;
+            string? header = MessageHeader.ToTexts(record.Headers.ToArray()).GetValueOrDefault(JobAttempt.Header);
+            return JobAttempt.Parse(header) is { } attempt && IsWorker($"{attempt.Host}/{attempt.ProcessId}");
+        }
+
+        foreach (int number in ListTopics(reader).Where(number => number >= first.Partition.Topic))
+        {
+            if (broker.FindTopicName(number) is not { } topic || !caller.May(ClientAction.ReadTopic, topic) || !reader.MayReadOutput(topic)
+                || broker.FindConfig(topic + JobOutput.TopicSuffix)?.Compaction is null)
+            {
+                continue;
+            }
+
+            for (long? offset = number == first.Partition.Topic ? first.Offset : 0; offset is { } next;)
+            {
+                if (IsSpent(reader))
+                {
+                    return new JobId(new TopicPartition(number, 0), next);
+                }
+
+                var read = new TopicRead
+                {
+                    Topic = topic + JobOutput.TopicSuffix,
+                    Partition = 0,
+                    Filter = new MessageFilter { IsVisible = Matches, Current = true },
+                    MessagesMax = Math.Min(limit - _found.Count, JobReader.ReadCount),
+                    BytesMax = ReadBytesMax,
+                };
+                TopicReadResult result = broker.Read(read, TopicCursor.At(0, next));
+                foreach (StoredMessage record in result.Messages)
+                {
+                    AddDone(reader, topic, number, Encoding.UTF8.GetString(record.Open().Key));
+                }
+
+                _budget = result.IsComplete || result.Messages.Count == read.MessagesMax ? _budget : 0;
+                offset = result.IsComplete ? null : result.Next[0];
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Adds the job of a record, if it is done and no earlier pass has found it.</summary>
+    private void AddDone(JobReader reader, string topic, int topicNumber, string recordKey)
+    {
+        _budget -= MessagesPerJob;
+        if (recordKey.Split('/') is [.., var partitionText, var offsetText]
+            && int.TryParse(partitionText, CultureInfo.InvariantCulture, out int partition)
+            && long.TryParse(offsetText, CultureInfo.InvariantCulture, out long offset)
+            && recordKey == JobOutput.KeyOf(reader.Queue, topicNumber, partition, offset)
+            && offset >= 0 && offset < broker.FindBounds(topic, partition)?.EndOffset
+            && reader.Find(topic, new JobId(new TopicPartition(topicNumber, partition), offset)) is { Status: JobStatus.Done } job
+            && !HasIdOrKey(reader, topic, job))
+        {
+            Add(reader, topic, job);
+        }
+    }
+
+    private bool HasIdOrKey(JobReader reader, string topic, FoundJob job) =>
+        reader.FindMessage(topic, job) is { } message && (HasText(message.Id) || (message.Key is { } key && HasText(Encoding.UTF8.GetString(key))));
 
     /// <summary>Searches the next part of a partition, and returns the position after it.</summary>
     private JobId Read(JobReader reader, string topic, JobId first)

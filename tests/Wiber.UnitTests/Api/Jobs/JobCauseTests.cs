@@ -2,6 +2,7 @@ using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
@@ -164,6 +165,31 @@ public sealed class JobCauseTests(GuardedNode node) : IClassFixture<GuardedNode>
         Assert.Equal(["zebra-2", "e", "done-Zebra", "k"], await SearchAsync(Client, "zebra"));
         Assert.Equal(2, (await Client.GetJobCausesAsync(_queue, new JobFilter { State = "retrying" })).Count);
         Assert.Equal(0, (await Client.GetJobCausesAsync(_queue, new JobFilter { State = "dead" })).Count);
+    }
+
+    [Fact]
+    public async Task A_search_finds_the_jobs_of_a_worker_that_has_left()
+    {
+        await Client.CreateQueueAsync(_queue, new QueuePolicy { Attempts = 1, KeepOutput = true });
+        OutgoingMessage job = OutgoingMessage.Text("x");
+        await Client.StartJobsAsync(_queue, [job with { Id = "1" }, job with { Id = "2" }, job with { Id = "3" }]);
+        await using (GroupConsumer worker = await GroupConsumer.JoinQueueAsync(Client, _queue))
+        {
+            using var stop = new CancellationTokenSource();
+            Task working = worker.HandleAsync((each, _) => each.Id == "2" ? throw new IOException("no paper") : Task.CompletedTask, stop.Token);
+            await TestCluster.WaitUntilAsync(async () => (await Client.GetGroupAsync(_queue)).Jobs is { Done: 2, Dead: 1 }, "the jobs");
+            await stop.CancelAsync();
+            await working.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+
+        QueueJob? done = null;
+        await TestCluster.WaitUntilAsync(
+            async () => (done = (await Client.GetJobsAsync(_queue, id: "3")).Jobs.Single()).LastAttempt is not null, "the record");
+        string name = done!.WorkerLabel!;
+
+        Assert.Equal(["2", "1", "3"], await SearchAsync(Client, name));
+        Assert.Equal(["2", "1", "3"], await SearchAsync(Client, name.Split('/')[0]));
+        Assert.Empty(await SearchAsync(Client, name[..^1]));
     }
 
     [Fact]
