@@ -1,5 +1,6 @@
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.StateStore;
 
@@ -65,6 +66,14 @@ internal sealed class SqliteStatement : IDisposable
         return false;
     }
 
+    /// <summary>Runs a query, and returns the first column of its first row, or null if it has no rows.</summary>
+    public long? ReadInt64()
+    {
+        long? value = TryRead() ? GetInt64(0) : null;
+        Reset();
+        return value;
+    }
+
     public long GetInt64(int column) => raw.sqlite3_column_int64(_statement, column);
 
     /// <summary>The bytes are SQLite's own, until the next step.</summary>
@@ -100,6 +109,10 @@ internal static class SqliteCommands
     }
 
     public static long ReadPragma(this SqliteConnection connection, string name) => (long)connection.ExecuteScalar($"PRAGMA {name}")!;
+
+    public static ulong GetUInt64(this SqliteDataReader row, int column) => unchecked((ulong)row.GetInt64(column));
+
+    public static LogIndex GetIndex(this SqliteDataReader row, int column) => new(row.GetUInt64(column));
 
     /// <summary>Reads every row of a query.</summary>
     public static List<T> ReadAll<T>(this SqliteConnection connection, string sql, Func<SqliteDataReader, T> read)

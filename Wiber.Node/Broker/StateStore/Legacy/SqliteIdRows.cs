@@ -1,4 +1,3 @@
-using Microsoft.Data.Sqlite;
 using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.StateStore.Legacy;
@@ -6,10 +5,10 @@ namespace Wiber.Node.Broker.StateStore.Legacy;
 /// <summary>
 /// Looks up message ids in the table <c>message_id</c>, which clusters without <see cref="ClusterFeature.IdTrie"/> write.
 /// </summary>
-internal sealed class SqliteIdRowReader(SqliteConnection connection) : IDisposable
+internal sealed class SqliteIdRowReader(StoreConnection connection)
 {
-    private readonly SqliteStatement _select = new(connection, "SELECT partition, offset FROM message_id WHERE topic = ? AND id = ?");
-    private readonly SqliteStatement _selectAny = new(connection, "SELECT 1 FROM message_id WHERE topic = ? LIMIT 1");
+    private readonly SqliteStatement _select = connection.Prepare("SELECT partition, offset FROM message_id WHERE topic = ? AND id = ?");
+    private readonly SqliteStatement _selectAny = connection.Prepare("SELECT 1 FROM message_id WHERE topic = ? LIMIT 1");
     private readonly Dictionary<int, bool> _hasRows = [];
 
     public MessagePlace? Find(int topic, ReadOnlySpan<byte> id)
@@ -28,14 +27,11 @@ internal sealed class SqliteIdRowReader(SqliteConnection connection) : IDisposab
     /// <summary>Call it when the read transaction ends.</summary>
     public void Update() => _hasRows.Clear();
 
-    public void Dispose() => Array.ForEach<IDisposable>([_select, _selectAny], each => each.Dispose());
-
     public bool HasRows(int topic)
     {
         if (!_hasRows.TryGetValue(topic, out bool hasRows))
         {
-            _hasRows[topic] = hasRows = _selectAny.Bind(topic).TryRead();
-            _selectAny.Reset();
+            _hasRows[topic] = hasRows = _selectAny.Bind(topic).ReadInt64() is not null;
         }
 
         return hasRows;
@@ -43,9 +39,9 @@ internal sealed class SqliteIdRowReader(SqliteConnection connection) : IDisposab
 }
 
 /// <summary>Writes message ids to the table <c>message_id</c>.</summary>
-internal sealed class SqliteIdRowWriter(SqliteConnection connection) : IDisposable
+internal sealed class SqliteIdRowWriter(StoreConnection connection)
 {
-    private readonly SqliteStatement _insert = new(connection, "INSERT OR REPLACE INTO message_id VALUES (?, ?, ?, ?)");
+    private readonly SqliteStatement _insert = connection.Prepare("INSERT OR REPLACE INTO message_id VALUES (?, ?, ?, ?)");
 
     public void Write(BrokerDelta delta)
     {
@@ -58,6 +54,4 @@ internal sealed class SqliteIdRowWriter(SqliteConnection connection) : IDisposab
             _insert.Bind(key.Topic).Bind(key.Id).Bind(place.Partition).Bind(place.Offset).Run();
         }
     }
-
-    public void Dispose() => _insert.Dispose();
 }

@@ -1,5 +1,3 @@
-using Microsoft.Data.Sqlite;
-
 namespace Wiber.Node.Broker.StateStore.Legacy;
 
 /// <summary>
@@ -7,7 +5,7 @@ namespace Wiber.Node.Broker.StateStore.Legacy;
 /// them, so after a trim the sweep scans the table once, a few rows per transaction. An index by offset would find them faster, but
 /// would cost a write for every published id.
 /// </summary>
-internal sealed class SqliteIdSweep : IDisposable
+internal sealed class SqliteIdSweep
 {
     // A piece grows with what is written, so that the table does not grow faster than it is swept: at most every other row in it
     // is one to be deleted.
@@ -28,14 +26,14 @@ internal sealed class SqliteIdSweep : IDisposable
 
     /// <param name="connection">The file.</param>
     /// <param name="wasTrimmed">Whether to start with a sweep, because an earlier process may not have completed its own.</param>
-    public SqliteIdSweep(SqliteConnection connection, bool wasTrimmed)
+    public SqliteIdSweep(StoreConnection connection, bool wasTrimmed)
     {
         const string stale = $"{Trimmed} OR ({Expired} AND NOT {Visible})";
         const string delete = "DELETE FROM message_id AS swept WHERE (topic, id) > (?, ?)";
-        _findEnd = new SqliteStatement(
-            connection, "SELECT topic, id FROM message_id WHERE (topic, id) > (?, ?) ORDER BY topic, id LIMIT 1 OFFSET ?");
-        _deleteTo = new SqliteStatement(connection, $"{delete} AND (topic, id) <= (?, ?) AND ({stale})");
-        _deleteRest = new SqliteStatement(connection, $"{delete} AND ({stale})");
+        _findEnd = connection.Prepare(
+            "SELECT topic, id FROM message_id WHERE (topic, id) > (?, ?) ORDER BY topic, id LIMIT 1 OFFSET ?");
+        _deleteTo = connection.Prepare($"{delete} AND (topic, id) <= (?, ?) AND ({stale})");
+        _deleteRest = connection.Prepare($"{delete} AND ({stale})");
         _position = wasTrimmed ? Cursor.Start : Cursor.End;
     }
 
@@ -73,13 +71,6 @@ internal sealed class SqliteIdSweep : IDisposable
 
     /// <summary>The transaction is in the file; a step that is not is done again.</summary>
     public void Committed() => _position = _nextPosition;
-
-    public void Dispose()
-    {
-        _findEnd.Dispose();
-        _deleteTo.Dispose();
-        _deleteRest.Dispose();
-    }
 
     /// <summary>How far the sweep is.</summary>
     /// <param name="Rounds">Rounds to go, with the one under way.</param>

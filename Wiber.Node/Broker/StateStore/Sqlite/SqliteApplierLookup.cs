@@ -11,15 +11,14 @@ namespace Wiber.Node.Broker.StateStore.Sqlite;
 /// open from one write to the next, which saves the file locks of every lookup. It ends with each write, so that the write-ahead
 /// log can be reused.
 /// </summary>
-internal sealed class SqliteApplierLookup(SqliteConnection connection) : IDisposable
+internal sealed class SqliteApplierLookup(StoreConnection connection) : IDisposable
 {
     private readonly Lock _gate = new();
     private readonly SqliteIdReader _ids = new(connection);
     private readonly TrieReader _keys = new(connection, TrieTables.Keys);
-    private readonly SqliteStatement _jobRow = new(connection, SqliteJobRows.Seek);
-    private readonly SqliteStatement _openBlock = new(connection, SqliteOpenBlock.Select);
-    private readonly SqliteStatement _batches = new(
-        connection,
+    private readonly SqliteStatement _jobRow = connection.Prepare(SqliteJobRows.Seek);
+    private readonly SqliteStatement _openBlock = connection.Prepare(SqliteOpenBlock.Select);
+    private readonly SqliteStatement _batches = connection.Prepare(
         "SELECT sequence, log_index, base_offset, count, stored_count, fingerprint FROM produced_batch "
         + "WHERE topic = ? AND partition = ? AND producer_id = ? AND sequence <= ? ORDER BY sequence");
 
@@ -117,6 +116,6 @@ internal sealed class SqliteApplierLookup(SqliteConnection connection) : IDispos
     public void Dispose()
     {
         Refresh();
-        Array.ForEach<IDisposable>([_ids, _keys, _jobRow, _openBlock, _batches, connection], each => each.Dispose());
+        connection.Dispose();
     }
 }

@@ -1,28 +1,18 @@
 using System.Buffers.Binary;
-using Microsoft.Data.Sqlite;
 using Wiber.Node.Broker.Indexes;
 
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 
 /// <summary>Writes what readers pass over blocks of messages by, within the transaction that writes a change.</summary>
-internal sealed class SqliteBlockWriter : IDisposable
+internal sealed class SqliteBlockWriter(StoreConnection connection)
 {
     private const string OfPartition = "WHERE topic = ? AND partition = ?";
 
-    private readonly SqliteStatement _fieldFilter;
-    private readonly SqliteStatement _trimFieldFilters;
-    private readonly SqliteStatement _findOpenBlock;
-    private readonly SqliteStatement _openBlock;
-    private readonly SqliteStatement _closeBlock;
-
-    public SqliteBlockWriter(SqliteConnection connection)
-    {
-        _fieldFilter = new SqliteStatement(connection, "INSERT INTO field_filter VALUES (?, ?, ?, ?, ?, ?)");
-        _trimFieldFilters = new SqliteStatement(connection, $"DELETE FROM field_filter {OfPartition} AND block < ?");
-        _findOpenBlock = new SqliteStatement(connection, SqliteOpenBlock.Select);
-        _openBlock = new SqliteStatement(connection, "INSERT OR REPLACE INTO open_block VALUES (?, ?, ?, ?, ?, ?)");
-        _closeBlock = new SqliteStatement(connection, $"DELETE FROM open_block {OfPartition} AND block <= ?");
-    }
+    private readonly SqliteStatement _fieldFilter = connection.Prepare("INSERT INTO field_filter VALUES (?, ?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _trimFieldFilters = connection.Prepare($"DELETE FROM field_filter {OfPartition} AND block < ?");
+    private readonly SqliteStatement _findOpenBlock = connection.Prepare(SqliteOpenBlock.Select);
+    private readonly SqliteStatement _openBlock = connection.Prepare("INSERT OR REPLACE INTO open_block VALUES (?, ?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _closeBlock = connection.Prepare($"DELETE FROM open_block {OfPartition} AND block <= ?");
 
     public void Write(BrokerDelta delta)
     {
@@ -50,36 +40,19 @@ internal sealed class SqliteBlockWriter : IDisposable
             _trimFieldFilters.Bind(trim.Topic).Bind(trim.Partition).Bind(trim.FirstOffset / BrokerLimits.OffsetsPerBlock).Run();
         }
     }
-
-    public void Dispose()
-    {
-        SqliteStatement[] all = [_fieldFilter, _trimFieldFilters, _findOpenBlock, _openBlock, _closeBlock];
-        foreach (SqliteStatement statement in all)
-        {
-            statement.Dispose();
-        }
-    }
 }
 
 /// <summary>
 /// Looks up blocks of messages on a connection of its own, so that readers keep nobody else from writing or applying. Any thread
 /// may ask, one after the other, also when the file is closed: then nothing is known.
 /// </summary>
-internal sealed class SqliteBlockLookup : IDisposable
+internal sealed class SqliteBlockLookup(StoreConnection connection) : IDisposable
 {
     private readonly Lock _gate = new();
-    private readonly SqliteConnection _connection;
-    private readonly SqliteStatement _filters;
+    private readonly SqliteStatement _filters = connection.Prepare(
+        "SELECT block, timestamp_us_min, timestamp_us_max, bits FROM field_filter "
+        + "WHERE topic = ? AND partition = ? AND block BETWEEN ? AND ?");
     private bool _isDisposed;
-
-    public SqliteBlockLookup(SqliteConnection connection)
-    {
-        _connection = connection;
-        _filters = new SqliteStatement(
-            connection,
-            "SELECT block, timestamp_us_min, timestamp_us_max, bits FROM field_filter "
-                + "WHERE topic = ? AND partition = ? AND block BETWEEN ? AND ?");
-    }
 
     public void Exclude(int topic, int partition, long firstBlock, BlockProbe probe, Span<bool> excluded)
     {
@@ -108,8 +81,7 @@ internal sealed class SqliteBlockLookup : IDisposable
         lock (_gate)
         {
             _isDisposed = true;
-            _filters.Dispose();
-            _connection.Dispose();
+            connection.Dispose();
         }
     }
 }

@@ -75,7 +75,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     {
         try
         {
-            MessagePlace? found = Session.FindMessageId(topic, id);
+            MessagePlace? found = Session.Lookup.FindId(topic, id);
             place = found.GetValueOrDefault();
             return found is not null;
         }
@@ -89,7 +89,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     {
         try
         {
-            Session.ExcludeMessageIds(topic, batch, excluded);
+            Session.Lookup.ExcludeIds(topic, batch, excluded);
         }
         catch (SqliteException exception)
         {
@@ -101,7 +101,7 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     {
         try
         {
-            return Session.FindKey(key);
+            return Session.Lookup.FindKey(key);
         }
         catch (SqliteException exception)
         {
@@ -110,18 +110,18 @@ internal sealed partial class SqliteBrokerStore : IBrokerStore
     }
 
     public IReadOnlyList<ProducedBatch> FindBatches(ProducerKey producer, ulong through) =>
-        Guard(() => Session.FindBatches(producer, through));
+        Guard(() => Session.Lookup.FindBatches(producer, through));
 
-    public JobRowEntry? SeekJobRow(JobRowKey from) => Guard(() => Session.SeekJobRow(from));
+    public JobRowEntry? SeekJobRow(JobRowKey from) => Guard(() => Session.Lookup.SeekJobRow(from));
 
-    public OpenBlockRow? FindOpenBlock(int topic, int partition) => Guard(() => Session.FindOpenBlock(topic, partition));
+    public OpenBlockRow? FindOpenBlock(int topic, int partition) => Guard(() => Session.Lookup.FindOpenBlock(topic, partition));
 
     public void ExcludeBlocks(int topic, int partition, long firstBlock, BlockProbe probe, Span<bool> excluded)
     {
         try
         {
             // While the file is being replaced there is none to ask.
-            _session?.ExcludeBlocks(topic, partition, firstBlock, probe, excluded);
+            _session?.Blocks.Exclude(topic, partition, firstBlock, probe, excluded);
         }
         catch (SqliteException exception)
         {

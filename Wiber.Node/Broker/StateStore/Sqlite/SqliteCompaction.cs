@@ -46,40 +46,37 @@ internal static class SqliteCompactionTables
             row.GetInt32(0),
             row.GetInt32(1),
             LiveBlock.Unpack(
-                row.GetInt64(2), ReadBits(row, 3), ReadBits(row, 4), ReadBits(row, 5), row.GetInt64(6), row.GetInt32(7))));
-
-    private static ulong ReadBits(SqliteDataReader row, int column) => unchecked((ulong)row.GetInt64(column));
+                row.GetInt64(2), row.GetUInt64(3), row.GetUInt64(4), row.GetUInt64(5), row.GetInt64(6), row.GetInt32(7))));
 }
 
 /// <summary>Writes the changes of compacted topics, within the transaction of <see cref="SqliteDeltaWriter"/>.</summary>
-internal sealed class SqliteCompactionWriter(SqliteConnection connection) : IDisposable
+internal sealed class SqliteCompactionWriter(StoreConnection connection)
 {
     private const string OfPartition = "topic = ?1 AND partition = ?2";
     private const int BlocksPerFilter = BrokerLimits.OffsetsPerBlock / LiveBlock.Offsets;
 
-    private readonly SqliteStatement _topic = new(connection, "INSERT OR REPLACE INTO compacted_topic VALUES (?, ?, ?, ?)");
-    private readonly SqliteStatement _deleteTopic = new(connection, "DELETE FROM compacted_topic WHERE topic = ?");
-    private readonly SqliteStatement _reclaim = new(
-        connection, "INSERT INTO reclaim VALUES (1, ?1) ON CONFLICT DO UPDATE SET requested_at = ?1 WHERE requested_at < ?1");
+    private readonly SqliteStatement _topic = connection.Prepare("INSERT OR REPLACE INTO compacted_topic VALUES (?, ?, ?, ?)");
+    private readonly SqliteStatement _deleteTopic = connection.Prepare("DELETE FROM compacted_topic WHERE topic = ?");
+    private readonly SqliteStatement _reclaim = connection.Prepare(
+        "INSERT INTO reclaim VALUES (1, ?1) ON CONFLICT DO UPDATE SET requested_at = ?1 WHERE requested_at < ?1");
 
     private readonly SqliteStatement _block =
-        new(connection, "INSERT OR REPLACE INTO live_block VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
-    private readonly SqliteStatement _deleteBlock = new(connection, $"DELETE FROM live_block WHERE {OfPartition} AND block = ?3");
+        connection.Prepare("INSERT OR REPLACE INTO live_block VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _deleteBlock = connection.Prepare($"DELETE FROM live_block WHERE {OfPartition} AND block = ?3");
 
     private readonly SqliteStatement _partition =
-        new(connection, "INSERT OR REPLACE INTO compacted_partition VALUES (?, ?, ?, ?, ?, ?)");
+        connection.Prepare("INSERT OR REPLACE INTO compacted_partition VALUES (?, ?, ?, ?, ?, ?)");
 
-    private readonly SqliteStatement _tail = new(connection, "INSERT OR REPLACE INTO unindexed_tail VALUES (?, ?, ?, ?)");
-    private readonly SqliteStatement _deleteTail = new(connection, $"DELETE FROM unindexed_tail WHERE {OfPartition}");
+    private readonly SqliteStatement _tail = connection.Prepare("INSERT OR REPLACE INTO unindexed_tail VALUES (?, ?, ?, ?)");
+    private readonly SqliteStatement _deleteTail = connection.Prepare($"DELETE FROM unindexed_tail WHERE {OfPartition}");
 
     private readonly SqliteStatement _deleteItems =
-        new(connection, $"DELETE FROM offset_index WHERE {OfPartition} AND log_index > ?3 AND log_index < ?4");
+        connection.Prepare($"DELETE FROM offset_index WHERE {OfPartition} AND log_index > ?3 AND log_index < ?4");
 
     private readonly SqliteStatement _deleteSkipped =
-        new(connection, $"DELETE FROM skipped WHERE {OfPartition} AND log_index >= ?3 AND log_index < ?4");
+        connection.Prepare($"DELETE FROM skipped WHERE {OfPartition} AND log_index >= ?3 AND log_index < ?4");
 
-    private readonly SqliteStatement _deleteFilter = new(
-        connection,
+    private readonly SqliteStatement _deleteFilter = connection.Prepare(
         $"DELETE FROM field_filter WHERE {OfPartition} AND block = ?3 AND NOT EXISTS "
             + $"(SELECT 1 FROM live_block WHERE {OfPartition} AND block >= ?3 * ?4 AND block < (?3 + 1) * ?4)");
 
@@ -99,10 +96,6 @@ internal sealed class SqliteCompactionWriter(SqliteConnection connection) : IDis
             _reclaim.Bind(delta.ReclaimRequestedAt.Value).Run();
         }
     }
-
-    public void Dispose() => Array.ForEach(
-        [_topic, _deleteTopic, _reclaim, _block, _deleteBlock, _partition, _tail, _deleteTail, _deleteItems, _deleteSkipped, _deleteFilter],
-        statement => statement.Dispose());
 
     private void WriteSettings(BrokerDelta delta)
     {

@@ -1,4 +1,3 @@
-using Microsoft.Data.Sqlite;
 using SQLitePCL;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Model;
@@ -7,77 +6,43 @@ using Wiber.Node.Broker.StateStore.Tries;
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 
 /// <summary>Writes a change of the broker's state in one transaction, with statements that are compiled once.</summary>
-internal sealed class SqliteDeltaWriter : IDisposable
+internal sealed class SqliteDeltaWriter(StoreConnection connection)
 {
     private const string OfPartition = "WHERE topic = ? AND partition = ?";
     private const string OfProducer = $"{OfPartition} AND producer_id = ?";
 
-    private readonly SqliteConnection _connection;
-    private readonly SqliteStatement _meta;
-    private readonly SqliteStatement _topic;
-    private readonly SqliteStatement _deleteTopic;
-    private readonly SqliteStatement _deletedTopic;
-    private readonly SqliteStatement _partition;
-    private readonly SqliteStatement _offsetIndex;
-    private readonly SqliteStatement _skipped;
-    private readonly SqliteStatement _hole;
-    private readonly SqliteStatement _trimOffsetIndex;
-    private readonly SqliteStatement _trimSkipped;
-    private readonly SqliteStatement _trimHoles;
-    private readonly SqliteStatement _forgetProducer;
-    private readonly SqliteStatement _forgetBatches;
-    private readonly SqliteStatement _producer;
-    private readonly SqliteStatement _batch;
-    private readonly SqliteStatement _trimBatches;
-    private readonly SqliteStatement _dropBatches;
-    private readonly SqliteRecordProducerWriter _recordProducers;
-    private readonly SqliteTransactions _transactions;
-    private readonly SqliteGroupWriter _groups;
-    private readonly SqliteJobRows _jobRows;
-    private readonly SqliteBlockWriter _blocks;
-    private readonly SqliteCompactionWriter _compaction;
-    private readonly SqliteTopicOptions _options;
-    private readonly SqliteIdWriter _ids;
-    private readonly SqliteKeyWriter _keys;
-    private readonly SqliteTopicSweep _topicSweep;
-
-    public SqliteDeltaWriter(SqliteConnection connection)
-    {
-        _connection = connection;
-        _meta = new SqliteStatement(
-            connection,
-            "UPDATE meta SET applied_index = ?, hash = ?, format_version = ?, log_bytes = ?, trimmed_to = ?, trimmed_at = ?, "
-                + "next_topic = ?");
-        _topic = new SqliteStatement(connection, "INSERT OR REPLACE INTO topic VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)");
-        _deleteTopic = new SqliteStatement(connection, "DELETE FROM topic WHERE topic = ?");
-        _deletedTopic = new SqliteStatement(connection, "INSERT INTO deleted_topic VALUES (?)");
-        _partition = new SqliteStatement(connection, "INSERT OR REPLACE INTO partition VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
-        _offsetIndex = new SqliteStatement(connection, "INSERT INTO offset_index VALUES (?, ?, ?, ?, ?, ?)");
-        _skipped = new SqliteStatement(connection, "INSERT INTO skipped VALUES (?, ?, ?, ?)");
-        _hole = new SqliteStatement(connection, "INSERT INTO deleted VALUES (?, ?, ?)");
-        _trimOffsetIndex = new SqliteStatement(connection, $"DELETE FROM offset_index {OfPartition} AND log_index <= ?");
-        _trimSkipped = new SqliteStatement(connection, $"DELETE FROM skipped {OfPartition} AND log_index <= ?");
-        _trimHoles = new SqliteStatement(connection, $"DELETE FROM deleted {OfPartition} AND offset < ?");
-        _forgetProducer = new SqliteStatement(connection, $"DELETE FROM producer {OfProducer}");
-        _forgetBatches = new SqliteStatement(connection, $"DELETE FROM produced_batch {OfProducer}");
-        _producer = new SqliteStatement(connection, "INSERT OR REPLACE INTO producer VALUES (?, ?, ?, ?)");
-        _batch = new SqliteStatement(connection, "INSERT INTO produced_batch VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)");
-        _trimBatches = new SqliteStatement(connection, $"DELETE FROM produced_batch {OfProducer} AND sequence < ?");
-        _dropBatches = new SqliteStatement(
-            connection,
-            $"DELETE FROM produced_batch {OfProducer} AND sequence < (SELECT sequence FROM produced_batch "
-            + "WHERE topic = ?1 AND partition = ?2 AND producer_id = ?3 ORDER BY sequence LIMIT 1 OFFSET ?4)");
-        _recordProducers = new SqliteRecordProducerWriter(connection);
-        _transactions = new SqliteTransactions(connection);
-        _groups = new SqliteGroupWriter(connection);
-        _jobRows = new SqliteJobRows(connection);
-        _blocks = new SqliteBlockWriter(connection);
-        _compaction = new SqliteCompactionWriter(connection);
-        _options = new SqliteTopicOptions(connection);
-        _ids = new SqliteIdWriter(connection);
-        _keys = new SqliteKeyWriter(connection);
-        _topicSweep = new SqliteTopicSweep(connection);
-    }
+    private readonly SqliteStatement _meta = connection.Prepare(
+        "UPDATE meta SET applied_index = ?, hash = ?, format_version = ?, log_bytes = ?, trimmed_to = ?, trimmed_at = ?, "
+            + "next_topic = ?");
+    private readonly SqliteStatement _topic = connection.Prepare("INSERT OR REPLACE INTO topic VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _deleteTopic = connection.Prepare("DELETE FROM topic WHERE topic = ?");
+    private readonly SqliteStatement _deletedTopic = connection.Prepare("INSERT INTO deleted_topic VALUES (?)");
+    private readonly SqliteStatement _partition =
+        connection.Prepare("INSERT OR REPLACE INTO partition VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _offsetIndex = connection.Prepare("INSERT INTO offset_index VALUES (?, ?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _skipped = connection.Prepare("INSERT INTO skipped VALUES (?, ?, ?, ?)");
+    private readonly SqliteStatement _hole = connection.Prepare("INSERT INTO deleted VALUES (?, ?, ?)");
+    private readonly SqliteStatement _trimOffsetIndex = connection.Prepare($"DELETE FROM offset_index {OfPartition} AND log_index <= ?");
+    private readonly SqliteStatement _trimSkipped = connection.Prepare($"DELETE FROM skipped {OfPartition} AND log_index <= ?");
+    private readonly SqliteStatement _trimHoles = connection.Prepare($"DELETE FROM deleted {OfPartition} AND offset < ?");
+    private readonly SqliteStatement _forgetProducer = connection.Prepare($"DELETE FROM producer {OfProducer}");
+    private readonly SqliteStatement _forgetBatches = connection.Prepare($"DELETE FROM produced_batch {OfProducer}");
+    private readonly SqliteStatement _producer = connection.Prepare("INSERT OR REPLACE INTO producer VALUES (?, ?, ?, ?)");
+    private readonly SqliteStatement _batch = connection.Prepare("INSERT INTO produced_batch VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _trimBatches = connection.Prepare($"DELETE FROM produced_batch {OfProducer} AND sequence < ?");
+    private readonly SqliteStatement _dropBatches = connection.Prepare(
+        $"DELETE FROM produced_batch {OfProducer} AND sequence < (SELECT sequence FROM produced_batch "
+        + "WHERE topic = ?1 AND partition = ?2 AND producer_id = ?3 ORDER BY sequence LIMIT 1 OFFSET ?4)");
+    private readonly SqliteRecordProducerWriter _recordProducers = new(connection);
+    private readonly SqliteTransactions _transactions = new(connection);
+    private readonly SqliteGroupWriter _groups = new(connection);
+    private readonly SqliteJobRows _jobRows = new(connection);
+    private readonly SqliteBlockWriter _blocks = new(connection);
+    private readonly SqliteCompactionWriter _compaction = new(connection);
+    private readonly SqliteTopicOptions _options = new(connection);
+    private readonly SqliteIdWriter _ids = new(connection);
+    private readonly SqliteKeyWriter _keys = new(connection);
+    private readonly SqliteTopicSweep _topicSweep = new(connection);
 
     /// <inheritdoc cref="TrieWriter.Written"/>
     public IReadOnlyList<BucketSummary> WrittenKeys => _keys.Trie.Written;
@@ -91,7 +56,7 @@ internal sealed class SqliteDeltaWriter : IDisposable
     /// <param name="delta">The change; null to continue the sweeps only.</param>
     public void Write(BrokerDelta? delta)
     {
-        _connection.Execute("BEGIN IMMEDIATE");
+        connection.Execute("BEGIN IMMEDIATE");
         try
         {
             if (delta is null)
@@ -106,15 +71,15 @@ internal sealed class SqliteDeltaWriter : IDisposable
                 WriteRows(delta);
             }
 
-            _connection.Execute("COMMIT");
+            connection.Execute("COMMIT");
         }
         catch
         {
             // A commit that finds no room ends the transaction itself (https://www.sqlite.org/lang_transaction.html). To roll it
             // back again would fail, and hide why the commit did.
-            if (raw.sqlite3_get_autocommit(_connection.Handle) == 0)
+            if (raw.sqlite3_get_autocommit(connection.Handle) == 0)
             {
-                _connection.Execute("ROLLBACK");
+                connection.Execute("ROLLBACK");
             }
 
             throw;
@@ -125,36 +90,12 @@ internal sealed class SqliteDeltaWriter : IDisposable
         _topicSweep.Committed();
     }
 
-    public void Dispose()
-    {
-        SqliteStatement[] all =
-        [
-            _meta, _topic, _deleteTopic, _deletedTopic, _partition, _offsetIndex, _skipped, _hole, _trimOffsetIndex, _trimSkipped,
-            _trimHoles, _forgetProducer, _forgetBatches, _producer, _batch, _trimBatches, _dropBatches,
-        ];
-        foreach (SqliteStatement statement in all)
-        {
-            statement.Dispose();
-        }
-
-        _recordProducers.Dispose();
-        _transactions.Dispose();
-        _groups.Dispose();
-        _jobRows.Dispose();
-        _blocks.Dispose();
-        _compaction.Dispose();
-        _options.Dispose();
-        _ids.Dispose();
-        _keys.Dispose();
-        _topicSweep.Dispose();
-    }
-
     private void WriteRows(BrokerDelta delta)
     {
         _meta.Bind(delta.Applied.Index.Value).Bind(delta.Applied.Hash)
             .Bind(SqliteSchema.FormatOf(delta.ClusterVersion)).Bind(delta.LogBytes)
             .Bind(delta.Trim.LastRemoved.Value).Bind(delta.Trim.AppliedAt.Value).Bind(delta.NextTopic).Run();
-        SqliteRewinds.Write(_connection, delta.Rewinds);
+        SqliteRewinds.Write(connection, delta.Rewinds);
         WriteTopics(delta);
         foreach (PartitionRow row in delta.Partitions)
         {
@@ -188,12 +129,12 @@ internal sealed class SqliteDeltaWriter : IDisposable
             _trimHoles.Bind(trim.Topic).Bind(trim.Partition).Bind(trim.FirstOffset).Run();
         }
 
-        SqliteTokens.Write(_connection, delta.Tokens);
-        SqliteSchedules.Write(_connection, delta.Schedules);
+        SqliteTokens.Write(connection, delta.Tokens);
+        SqliteSchedules.Write(connection, delta.Schedules);
         WriteProducers(delta);
         _recordProducers.Write(delta);
         _transactions.Write(delta.Transactions);
-        SqliteOwners.Write(_connection, delta.Owners);
+        SqliteOwners.Write(connection, delta.Owners);
         _groups.Write(delta.Groups);
         _jobRows.Write(delta.JobRows);
         _blocks.Write(delta);

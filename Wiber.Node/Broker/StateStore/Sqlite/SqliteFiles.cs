@@ -328,7 +328,7 @@ internal static class SqliteAdoption
             throw new InvalidSnapshotException($"the snapshot cannot be used: {problem}");
         }
 
-        using SqliteConnection connection = SqliteSession.Connect(path, SqliteOpenMode.ReadWrite);
+        using StoreConnection connection = SqliteSession.Connect(path, SqliteOpenMode.ReadWrite);
         connection.Execute("PRAGMA synchronous = FULL; PRAGMA journal_mode = DELETE");
 
         // If the disk fills up here, the node still has its own file.

@@ -1,43 +1,25 @@
-using Microsoft.Data.Sqlite;
 using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 
 /// <summary>Writes what changed in the groups. A part of <see cref="SqliteDeltaWriter"/>, within its transaction.</summary>
-internal sealed class SqliteGroupWriter : IDisposable
+internal sealed class SqliteGroupWriter(StoreConnection connection)
 {
     private const string OfPartition = "WHERE group_name = ? AND topic = ? AND partition = ?";
 
-    private readonly SqliteStatement _group;
-    private readonly SqliteStatement _member;
-    private readonly SqliteStatement _ownership;
-    private readonly SqliteStatement _offset;
-    private readonly SqliteStatement _removeGroup;
-    private readonly SqliteStatement _removeMember;
-    private readonly SqliteStatement _removeOwnership;
-    private readonly SqliteStatement _removeOffset;
-    private readonly SqliteStatement _start;
-    private readonly SqliteStatement _removeStart;
-    private readonly SqliteKafkaMembers _kafka;
-    private readonly SqliteClassicGroups _classic;
-    private readonly SqliteQueues _queues;
-
-    public SqliteGroupWriter(SqliteConnection connection)
-    {
-        _group = new SqliteStatement(connection, "INSERT OR REPLACE INTO consumer_group VALUES (?, ?)");
-        _member = new SqliteStatement(connection, "INSERT OR REPLACE INTO group_member VALUES (?, ?, ?, ?, ?, ?, ?)");
-        _ownership = new SqliteStatement(connection, "INSERT OR REPLACE INTO group_partition VALUES (?, ?, ?, ?, ?, ?)");
-        _offset = new SqliteStatement(connection, "INSERT OR REPLACE INTO group_offset VALUES (?, ?, ?, ?, ?)");
-        _removeGroup = new SqliteStatement(connection, "DELETE FROM consumer_group WHERE group_name = ?");
-        _removeMember = new SqliteStatement(connection, "DELETE FROM group_member WHERE group_name = ? AND member = ?");
-        _removeOwnership = new SqliteStatement(connection, $"DELETE FROM group_partition {OfPartition}");
-        _removeOffset = new SqliteStatement(connection, $"DELETE FROM group_offset {OfPartition}");
-        _start = new SqliteStatement(connection, "INSERT OR REPLACE INTO group_start VALUES (?, ?, ?, ?)");
-        _removeStart = new SqliteStatement(connection, $"DELETE FROM group_start {OfPartition}");
-        _kafka = new SqliteKafkaMembers(connection);
-        _classic = new SqliteClassicGroups(connection);
-        _queues = new SqliteQueues(connection);
-    }
+    private readonly SqliteStatement _group = connection.Prepare("INSERT OR REPLACE INTO consumer_group VALUES (?, ?)");
+    private readonly SqliteStatement _member = connection.Prepare("INSERT OR REPLACE INTO group_member VALUES (?, ?, ?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _ownership = connection.Prepare("INSERT OR REPLACE INTO group_partition VALUES (?, ?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _offset = connection.Prepare("INSERT OR REPLACE INTO group_offset VALUES (?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _removeGroup = connection.Prepare("DELETE FROM consumer_group WHERE group_name = ?");
+    private readonly SqliteStatement _removeMember = connection.Prepare("DELETE FROM group_member WHERE group_name = ? AND member = ?");
+    private readonly SqliteStatement _removeOwnership = connection.Prepare($"DELETE FROM group_partition {OfPartition}");
+    private readonly SqliteStatement _removeOffset = connection.Prepare($"DELETE FROM group_offset {OfPartition}");
+    private readonly SqliteStatement _start = connection.Prepare("INSERT OR REPLACE INTO group_start VALUES (?, ?, ?, ?)");
+    private readonly SqliteStatement _removeStart = connection.Prepare($"DELETE FROM group_start {OfPartition}");
+    private readonly SqliteKafkaMembers _kafka = new(connection);
+    private readonly SqliteClassicGroups _classic = new(connection);
+    private readonly SqliteQueues _queues = new(connection);
 
     public void Write(GroupDelta delta)
     {
@@ -72,22 +54,6 @@ internal sealed class SqliteGroupWriter : IDisposable
             long start = row.Committed.StartOffset;
             (start == 0 ? Bind(_removeStart, row.Group, row.Partition) : Bind(_start, row.Group, row.Partition).Bind(start)).Run();
         }
-    }
-
-    public void Dispose()
-    {
-        SqliteStatement[] all =
-        [
-            _group, _member, _ownership, _offset, _removeGroup, _removeMember, _removeOwnership, _removeOffset, _start, _removeStart,
-        ];
-        foreach (SqliteStatement statement in all)
-        {
-            statement.Dispose();
-        }
-
-        _kafka.Dispose();
-        _classic.Dispose();
-        _queues.Dispose();
     }
 
     private static SqliteStatement Bind(SqliteStatement statement, string group, TopicPartition partition) =>

@@ -30,7 +30,7 @@ internal static class SqliteIds
 }
 
 /// <summary>Looks up message ids, within the read transaction of <see cref="SqliteApplierLookup"/>.</summary>
-internal sealed class SqliteIdReader(SqliteConnection connection) : IDisposable
+internal sealed class SqliteIdReader(StoreConnection connection)
 {
     /// <summary>Enough for three full levels, which hold about 35 million ids.</summary>
     private const int FilterBytesMax = 44 * 1024 * 1024;
@@ -70,12 +70,10 @@ internal sealed class SqliteIdReader(SqliteConnection connection) : IDisposable
         _trie.Update(written);
         _rows.Update();
     }
-
-    public void Dispose() => Array.ForEach<IDisposable>([_trie, _rows], each => each.Dispose());
 }
 
 /// <summary>Writes message ids, within the transaction of <see cref="SqliteDeltaWriter"/>.</summary>
-internal sealed class SqliteIdWriter : IDisposable
+internal sealed class SqliteIdWriter
 {
     private readonly SipHash _hash;
     private readonly SqliteIdRowWriter _rows;
@@ -85,15 +83,14 @@ internal sealed class SqliteIdWriter : IDisposable
     private readonly TrieBatch _batch = new();
     private readonly Dictionary<(int Topic, int Partition), (long First, long ExpiredBefore)> _partitions = [];
 
-    public SqliteIdWriter(SqliteConnection connection)
+    public SqliteIdWriter(StoreConnection connection)
     {
         _hash = SqliteIds.LoadHash(connection);
         _rows = new SqliteIdRowWriter(connection);
-        _bounds = new SqliteStatement(
-            connection,
+        _bounds = connection.Prepare(
             "SELECT first_offset, ifnull(expired_before, 0) FROM partition LEFT JOIN compacted_partition USING (topic, partition) "
                 + "WHERE topic = ? AND partition = ?");
-        _visible = new SqliteStatement(connection, "SELECT visible FROM live_block WHERE topic = ? AND partition = ? AND block = ?");
+        _visible = connection.Prepare("SELECT visible FROM live_block WHERE topic = ? AND partition = ? AND block = ?");
         bool wasTrimmed = connection.ExecuteScalar(
             "SELECT EXISTS (SELECT 1 FROM partition WHERE first_offset > 0) "
                 + "OR EXISTS (SELECT 1 FROM compacted_partition WHERE expired_before > 0)") is not 0L;
@@ -143,8 +140,6 @@ internal sealed class SqliteIdWriter : IDisposable
         Trie.Committed();
     }
 
-    public void Dispose() => Array.ForEach<IDisposable>([Trie, _rowSweep, _rows, _bounds, _visible], each => each.Dispose());
-
     /// <summary>The permanent cases of <see cref="Topics.PartitionState.RemembersId"/>.</summary>
     private bool IsStale(int topic, TrieEntry entry)
     {
@@ -160,9 +155,7 @@ internal sealed class SqliteIdWriter : IDisposable
 
     private bool IsVisible(int topic, TrieEntry entry)
     {
-        _visible.Bind(topic).Bind((long)entry.Partition).Bind(entry.Offset / LiveBlock.Offsets);
-        bool isVisible = _visible.TryRead() && (unchecked((ulong)_visible.GetInt64(0)) & LiveBlock.BitOf(entry.Offset)) != 0;
-        _visible.Reset();
-        return isVisible;
+        long visible = _visible.Bind(topic).Bind((long)entry.Partition).Bind(entry.Offset / LiveBlock.Offsets).ReadInt64() ?? 0;
+        return (unchecked((ulong)visible) & LiveBlock.BitOf(entry.Offset)) != 0;
     }
 }

@@ -1,9 +1,7 @@
-using Microsoft.Data.Sqlite;
-
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 
 /// <summary>Writes the table of job rows, within the transaction of <see cref="SqliteDeltaWriter"/>.</summary>
-internal sealed class SqliteJobRows(SqliteConnection connection) : IDisposable
+internal sealed class SqliteJobRows(StoreConnection connection)
 {
     public const string Tables = """
         CREATE TABLE IF NOT EXISTS job_row (
@@ -22,28 +20,19 @@ internal sealed class SqliteJobRows(SqliteConnection connection) : IDisposable
     private const string Key = "owner, list, scope, ordinal, tie";
 
     // An empty span is bound as null.
-    private readonly SqliteStatement _put = new(connection, "INSERT OR REPLACE INTO job_row VALUES (?, ?, ?, ?, ?, ifnull(?, x''))");
-    private readonly SqliteStatement _remove = new(connection, $"DELETE FROM job_row WHERE ({Key}) = (?, ?, ?, ?, ?)");
-    private readonly SqliteStatement _drop = new(connection, "INSERT OR IGNORE INTO dropped_job_owner VALUES (?)");
-    private readonly SqliteStatement _findDropped = new(connection, "SELECT 1 FROM dropped_job_owner LIMIT 1");
+    private readonly SqliteStatement _put = connection.Prepare("INSERT OR REPLACE INTO job_row VALUES (?, ?, ?, ?, ?, ifnull(?, x''))");
+    private readonly SqliteStatement _remove = connection.Prepare($"DELETE FROM job_row WHERE ({Key}) = (?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _drop = connection.Prepare("INSERT OR IGNORE INTO dropped_job_owner VALUES (?)");
+    private readonly SqliteStatement _findDropped = connection.Prepare("SELECT 1 FROM dropped_job_owner LIMIT 1");
 
-    private readonly SqliteStatement _sweep = new(
-        connection,
+    private readonly SqliteStatement _sweep = connection.Prepare(
         $"DELETE FROM job_row WHERE ({Key}) IN (SELECT {Key} FROM job_row WHERE owner IN (SELECT owner FROM dropped_job_owner) LIMIT ?)");
 
-    private readonly SqliteStatement _forget = new(
-        connection, "DELETE FROM dropped_job_owner WHERE NOT EXISTS (SELECT 1 FROM job_row WHERE job_row.owner = dropped_job_owner.owner)");
+    private readonly SqliteStatement _forget = connection.Prepare(
+        "DELETE FROM dropped_job_owner WHERE NOT EXISTS (SELECT 1 FROM job_row WHERE job_row.owner = dropped_job_owner.owner)");
 
     /// <summary>Whether entries of dropped owners may be left.</summary>
-    public bool IsSweeping
-    {
-        get
-        {
-            bool isFound = _findDropped.TryRead();
-            _findDropped.Reset();
-            return isFound;
-        }
-    }
+    public bool IsSweeping => _findDropped.ReadInt64() is not null;
 
     /// <summary>Runs a statement of <see cref="Seek"/>.</summary>
     public static JobRowEntry? Find(SqliteStatement seek, JobRowKey start)
@@ -73,8 +62,6 @@ internal sealed class SqliteJobRows(SqliteConnection connection) : IDisposable
             _forget.Run();
         }
     }
-
-    public void Dispose() => Array.ForEach([_put, _remove, _drop, _findDropped, _sweep, _forget], statement => statement.Dispose());
 
     private static SqliteStatement Bind(SqliteStatement statement, JobRowKey key) =>
         statement.Bind(key.Owner).Bind(key.Index).Bind(key.Scope).Bind(key.Order).Bind(key.Tie);

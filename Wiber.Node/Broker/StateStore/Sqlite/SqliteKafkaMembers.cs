@@ -4,15 +4,15 @@ using Wiber.Node.Broker.Model;
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 
 /// <summary>The table that extends <c>group_member</c> for KIP-848 consumers.</summary>
-internal sealed class SqliteKafkaMembers(SqliteConnection connection) : IDisposable
+internal sealed class SqliteKafkaMembers(StoreConnection connection)
 {
     public const string Tables = """
         CREATE TABLE IF NOT EXISTS kafka_member (
             group_name TEXT NOT NULL, member TEXT NOT NULL, state BLOB NOT NULL, PRIMARY KEY (group_name, member)) WITHOUT ROWID;
         """;
 
-    private readonly SqliteStatement _put = new(connection, "INSERT OR REPLACE INTO kafka_member VALUES (?, ?, ?)");
-    private readonly SqliteStatement _remove = new(connection, "DELETE FROM kafka_member WHERE group_name = ? AND member = ?");
+    private readonly SqliteStatement _put = connection.Prepare("INSERT OR REPLACE INTO kafka_member VALUES (?, ?, ?)");
+    private readonly SqliteStatement _remove = connection.Prepare("DELETE FROM kafka_member WHERE group_name = ? AND member = ?");
 
     /// <summary>Reads the <c>state</c> column from an outer join.</summary>
     public static KafkaMember? Read(SqliteDataReader row, int column) =>
@@ -28,11 +28,5 @@ internal sealed class SqliteKafkaMembers(SqliteConnection connection) : IDisposa
         {
             _put.Bind(group).Bind(member).Bind(state.Encode()).Run();
         }
-    }
-
-    public void Dispose()
-    {
-        _put.Dispose();
-        _remove.Dispose();
     }
 }

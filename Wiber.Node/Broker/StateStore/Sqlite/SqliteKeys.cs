@@ -6,14 +6,14 @@ using Wiber.Node.Broker.StateStore.Tries;
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 
 /// <summary>Writes the key index of compacted topics, within the transaction of <see cref="SqliteDeltaWriter"/>.</summary>
-internal sealed class SqliteKeyWriter : IDisposable
+internal sealed class SqliteKeyWriter
 {
     private readonly SqliteStatement _latest;
     private readonly TrieBatch _batch = new();
 
-    public SqliteKeyWriter(SqliteConnection connection)
+    public SqliteKeyWriter(StoreConnection connection)
     {
-        _latest = new SqliteStatement(connection, "SELECT latest FROM live_block WHERE topic = ? AND partition = ? AND block = ?");
+        _latest = connection.Prepare("SELECT latest FROM live_block WHERE topic = ? AND partition = ? AND block = ?");
         bool hasRemovedKeys = connection.ExecuteScalar(
             "SELECT EXISTS (SELECT 1 FROM compacted_partition JOIN partition USING (topic, partition) "
                 + "WHERE expired_before > 0 OR first_offset > 0)") is not 0L;
@@ -26,7 +26,7 @@ internal sealed class SqliteKeyWriter : IDisposable
     /// Converts the table <c>key_bucket</c>, if the file has it. It is a trie with the same entries, in which a row with a higher
     /// id has the older ones.
     /// </summary>
-    public static void Migrate(SqliteConnection connection)
+    public static void Migrate(StoreConnection connection)
     {
         if (connection.ExecuteScalar("SELECT 1 FROM sqlite_master WHERE name = 'key_bucket'") is null)
         {
@@ -34,7 +34,7 @@ internal sealed class SqliteKeyWriter : IDisposable
         }
 
         using SqliteTransaction transaction = connection.BeginTransaction();
-        using (var trie = new TrieWriter(connection, TrieTables.Keys, (_, _) => false, mayHaveStale: false))
+        var trie = new TrieWriter(connection, TrieTables.Keys, (_, _) => false, mayHaveStale: false);
         using (var rows = new SqliteStatement(connection, "SELECT id >> 32, entries FROM key_bucket ORDER BY id DESC"))
         {
             for (var batch = new TrieBatch(); rows.TryRead(); trie.Write([], batch, hasRemovals: false))
@@ -64,17 +64,9 @@ internal sealed class SqliteKeyWriter : IDisposable
         Trie.Write(delta.DeletedTopics, _batch, delta.Trims.Any(trim => trim.IsCompacted));
     }
 
-    public void Dispose()
-    {
-        Trie.Dispose();
-        _latest.Dispose();
-    }
-
     private bool IsStale(int topic, TrieEntry entry)
     {
-        _latest.Bind(topic).Bind((long)entry.Partition).Bind(entry.Offset / LiveBlock.Offsets);
-        bool isLatest = _latest.TryRead() && (unchecked((ulong)_latest.GetInt64(0)) & LiveBlock.BitOf(entry.Offset)) != 0;
-        _latest.Reset();
-        return !isLatest;
+        long latest = _latest.Bind(topic).Bind((long)entry.Partition).Bind(entry.Offset / LiveBlock.Offsets).ReadInt64() ?? 0;
+        return (unchecked((ulong)latest) & LiveBlock.BitOf(entry.Offset)) == 0;
     }
 }

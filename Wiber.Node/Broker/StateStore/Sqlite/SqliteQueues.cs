@@ -7,7 +7,7 @@ namespace Wiber.Node.Broker.StateStore.Sqlite;
 /// <summary>
 /// The tables of queues and paused groups. They extend those of <see cref="SqliteGroupTables"/>, and are empty otherwise.
 /// </summary>
-internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
+internal sealed class SqliteQueues(StoreConnection connection)
 {
     public const string Tables = """
         CREATE TABLE IF NOT EXISTS group_mode (
@@ -33,21 +33,21 @@ internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
 
     private const string OfPartition = "WHERE group_name = ? AND topic = ? AND partition = ?";
 
-    private readonly SqliteStatement _mode = new(connection, "INSERT OR REPLACE INTO group_mode VALUES (?, ?, ?, ?)");
-    private readonly SqliteStatement _scan = new(connection, "INSERT OR REPLACE INTO queue_scan VALUES (?, ?, ?, ?)");
+    private readonly SqliteStatement _mode = connection.Prepare("INSERT OR REPLACE INTO group_mode VALUES (?, ?, ?, ?)");
+    private readonly SqliteStatement _scan = connection.Prepare("INSERT OR REPLACE INTO queue_scan VALUES (?, ?, ?, ?)");
     private readonly SqliteStatement _job =
-        new(connection, "INSERT OR REPLACE INTO queue_job VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
+        connection.Prepare("INSERT OR REPLACE INTO queue_job VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
 
-    private readonly SqliteStatement _note = new(connection, "INSERT OR REPLACE INTO queue_job_note VALUES (?, ?, ?, ?, ?)");
-    private readonly SqliteStatement _totals = new(connection, "INSERT OR REPLACE INTO group_totals VALUES (?, ?, ?, ?, ?, ?)");
-    private readonly SqliteStatement _policy = new(connection, "INSERT OR REPLACE INTO queue_policy VALUES (?, ?)");
+    private readonly SqliteStatement _note = connection.Prepare("INSERT OR REPLACE INTO queue_job_note VALUES (?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _totals = connection.Prepare("INSERT OR REPLACE INTO group_totals VALUES (?, ?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _policy = connection.Prepare("INSERT OR REPLACE INTO queue_policy VALUES (?, ?)");
 
-    private readonly SqliteStatement _removePolicy = new(connection, "DELETE FROM queue_policy WHERE group_name = ?");
-    private readonly SqliteStatement _removeNote = new(connection, $"DELETE FROM queue_job_note {OfPartition} AND offset = ?");
-    private readonly SqliteStatement _removeTotals = new(connection, "DELETE FROM group_totals WHERE group_name = ?");
-    private readonly SqliteStatement _removeMode = new(connection, "DELETE FROM group_mode WHERE group_name = ?");
-    private readonly SqliteStatement _removeScan = new(connection, $"DELETE FROM queue_scan {OfPartition}");
-    private readonly SqliteStatement _removeJob = new(connection, $"DELETE FROM queue_job {OfPartition} AND offset = ?");
+    private readonly SqliteStatement _removePolicy = connection.Prepare("DELETE FROM queue_policy WHERE group_name = ?");
+    private readonly SqliteStatement _removeNote = connection.Prepare($"DELETE FROM queue_job_note {OfPartition} AND offset = ?");
+    private readonly SqliteStatement _removeTotals = connection.Prepare("DELETE FROM group_totals WHERE group_name = ?");
+    private readonly SqliteStatement _removeMode = connection.Prepare("DELETE FROM group_mode WHERE group_name = ?");
+    private readonly SqliteStatement _removeScan = connection.Prepare($"DELETE FROM queue_scan {OfPartition}");
+    private readonly SqliteStatement _removeJob = connection.Prepare($"DELETE FROM queue_job {OfPartition} AND offset = ?");
 
     /// <summary>Reads the columns of <c>group_mode</c>, <c>group_totals</c> and <c>queue_policy</c> from an outer join.</summary>
     public static GroupMode ReadMode(SqliteDataReader row, int column)
@@ -123,16 +123,6 @@ internal sealed class SqliteQueues(SqliteConnection connection) : IDisposable
                 .Bind((long)state.Phase).Bind(state.Attempts).Bind(state.IsSuspect ? 1 : 0).Bind(state.Holder ?? "")
                 .Bind(state.Lease.Value).Bind(state.TimeUs).Run();
             WriteNote(group, id, state.Note);
-        }
-    }
-
-    public void Dispose()
-    {
-        SqliteStatement[] all =
-            [_mode, _scan, _job, _removeMode, _removeScan, _removeJob, _note, _totals, _removeNote, _removeTotals, _policy, _removePolicy];
-        foreach (SqliteStatement statement in all)
-        {
-            statement.Dispose();
         }
     }
 

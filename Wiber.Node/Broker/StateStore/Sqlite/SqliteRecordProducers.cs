@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using Microsoft.Data.Sqlite;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 
@@ -34,7 +33,7 @@ internal static class SqliteRecordProducerTables
 
     public static ProducerHorizon LoadHorizon(SqliteConnection connection) => connection.ReadAll(
         "SELECT raised_at, raised_id, deletion_id, items FROM producer_horizon LEFT JOIN deleted_topics USING (only_row)",
-        row => new ProducerHorizon(ReadIndex(row, 0), ReadId(row, 1), ReadId(row, 2), LoadHistory(connection))
+        row => new ProducerHorizon(row.GetIndex(0), row.GetUInt64(1), row.GetUInt64(2), LoadHistory(connection))
         {
             Deleted = new DeletedTopics(row.IsDBNull(3) ? [] : row.GetFieldValue<byte[]>(3)),
         }).SingleOrDefault();
@@ -45,10 +44,10 @@ internal static class SqliteRecordProducerTables
         "SELECT topic, partition, producer_id, epoch, stored_count, last_used, last_used_us, batches "
             + $"FROM record_producer {ofTopics}",
         row => new RecordProducerRow(
-            new ProducerKey(row.GetInt32(0), row.GetInt32(1), ReadId(row, 2)),
+            new ProducerKey(row.GetInt32(0), row.GetInt32(1), row.GetUInt64(2)),
             row.GetInt16(3),
             row.GetInt32(4),
-            ReadIndex(row, 5),
+            row.GetIndex(5),
             row.GetInt64(6),
             ReadBatches(row.GetFieldValue<byte[]>(7))));
 
@@ -70,7 +69,7 @@ internal static class SqliteRecordProducerTables
 
     private static ClusterHistory LoadHistory(SqliteConnection connection) => connection.ReadAll(
         "SELECT first_epoch, epoch_shift, restored_to, parent_id, parent_first_epoch FROM cluster_history",
-        row => new ClusterHistory(row.GetInt32(0), row.GetInt32(1), ReadIndex(row, 2), ReadId(row, 3), row.GetInt32(4)))
+        row => new ClusterHistory(row.GetInt32(0), row.GetInt32(1), row.GetIndex(2), row.GetUInt64(3), row.GetInt32(4)))
         .SingleOrDefault();
 
     private static NumberedBatch[] ReadBatches(ReadOnlySpan<byte> bytes)
@@ -86,35 +85,31 @@ internal static class SqliteRecordProducerTables
 
         return batches;
     }
-
-    private static ulong ReadId(SqliteDataReader row, int column) => unchecked((ulong)row.GetInt64(column));
-
-    private static LogIndex ReadIndex(SqliteDataReader row, int column) => new(ReadId(row, column));
 }
 
 /// <summary>
 /// Writes what changed of producers that number their messages. A part of <see cref="SqliteDeltaWriter"/>, within its
 /// transaction.
 /// </summary>
-internal sealed class SqliteRecordProducerWriter(SqliteConnection connection) : IDisposable
+internal sealed class SqliteRecordProducerWriter(StoreConnection connection)
 {
     private readonly SqliteStatement _horizon =
-        new(connection, "INSERT OR REPLACE INTO producer_horizon VALUES (1, ?, ?, ?)");
+        connection.Prepare("INSERT OR REPLACE INTO producer_horizon VALUES (1, ?, ?, ?)");
 
     private readonly SqliteStatement _deleted =
-        new(connection, "INSERT INTO deleted_topics VALUES (1, ?1) ON CONFLICT DO UPDATE SET items = ?1 WHERE items != ?1");
+        connection.Prepare("INSERT INTO deleted_topics VALUES (1, ?1) ON CONFLICT DO UPDATE SET items = ?1 WHERE items != ?1");
 
     private readonly SqliteStatement _history =
-        new(connection, "INSERT OR REPLACE INTO cluster_history VALUES (1, ?, ?, ?, ?, ?)");
+        connection.Prepare("INSERT OR REPLACE INTO cluster_history VALUES (1, ?, ?, ?, ?, ?)");
 
     private readonly SqliteStatement _forgottenTo =
-        new(connection, "INSERT OR REPLACE INTO partition_producers VALUES (?, ?, ?)");
+        connection.Prepare("INSERT OR REPLACE INTO partition_producers VALUES (?, ?, ?)");
 
     private readonly SqliteStatement _forget =
-        new(connection, "DELETE FROM record_producer WHERE topic = ? AND partition = ? AND producer_id = ?");
+        connection.Prepare("DELETE FROM record_producer WHERE topic = ? AND partition = ? AND producer_id = ?");
 
     private readonly SqliteStatement _producer =
-        new(connection, "INSERT OR REPLACE INTO record_producer VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
+        connection.Prepare("INSERT OR REPLACE INTO record_producer VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
 
     public void Write(BrokerDelta delta)
     {
@@ -154,16 +149,6 @@ internal sealed class SqliteRecordProducerWriter(SqliteConnection connection) : 
             Bind(_producer, row.Key).Bind(row.Epoch).Bind(row.StoredCount).Bind(row.LastUsed.Value).Bind(row.LastUsedUs)
                 .Bind(SqliteRecordProducerTables.ToBytes(row.Batches)).Run();
         }
-    }
-
-    public void Dispose()
-    {
-        _horizon.Dispose();
-        _deleted.Dispose();
-        _history.Dispose();
-        _forgottenTo.Dispose();
-        _forget.Dispose();
-        _producer.Dispose();
     }
 
     private static SqliteStatement Bind(SqliteStatement statement, ProducerKey key) =>

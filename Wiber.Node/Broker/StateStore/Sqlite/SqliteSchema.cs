@@ -1,7 +1,6 @@
 using Microsoft.Data.Sqlite;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore.Tries;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 
@@ -74,7 +73,7 @@ internal static class SqliteSchema
     public static int ClusterVersionOf(long formatVersion) => (int)(formatVersion - FormatVersionMin) + ClusterVersion.First;
 
     /// <summary>Makes the tables in an empty file.</summary>
-    public static void Create(SqliteConnection connection, string cluster, string node)
+    public static void Create(StoreConnection connection, string cluster, string node)
     {
         using SqliteTransaction transaction = connection.BeginTransaction();
         connection.Execute(Tables);
@@ -92,7 +91,7 @@ internal static class SqliteSchema
     /// Makes the tables that a file of an older build lacks. They change nothing for that build, and must hold no broker
     /// state as long as the file has its version.
     /// </summary>
-    public static void Complete(SqliteConnection connection)
+    public static void Complete(StoreConnection connection)
     {
         connection.Execute(SqliteRecordProducerTables.Tables);
         connection.Execute(SqliteTransactions.Tables);
@@ -159,7 +158,7 @@ internal static class SqliteGroupTables
                     row.GetString(2),
                     row.GetInt32(3),
                     row.GetString(4).Split(TopicSeparator, StringSplitOptions.RemoveEmptyEntries),
-                    ReadIndex(row, 5),
+                    row.GetIndex(5),
                     row.GetInt64(6))
                 {
                     Kafka = SqliteKafkaMembers.Read(row, 7),
@@ -184,6 +183,4 @@ internal static class SqliteGroupTables
     private static TopicPartition ReadPartition(SqliteDataReader row) => new(row.GetInt32(1), row.GetInt32(2));
 
     private static string? ReadTarget(SqliteDataReader row) => row.GetString(4) is { Length: > 0 } target ? target : null;
-
-    private static LogIndex ReadIndex(SqliteDataReader row, int column) => new(unchecked((ulong)row.GetInt64(column)));
 }

@@ -1,9 +1,6 @@
 using System.Globalization;
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
-using Wiber.Client.Messages;
-using Wiber.Node.Broker.Indexes;
-using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore.Checksums;
 using Wiber.Node.Raft;
 
@@ -32,10 +29,8 @@ internal sealed class SqliteSession : IDisposable
     // Copies and checks read each page once, so a larger cache would only raise the peak memory.
     private const int ScanCacheKiB = 1024;
 
-    private readonly SqliteConnection _connection;
+    private readonly StoreConnection _connection;
     private readonly SqliteDeltaWriter _writer;
-    private readonly SqliteApplierLookup _lookup;
-    private readonly SqliteBlockLookup _blocks;
     private readonly string _path;
     private long _walBytesMax;
     private long _largestWritePages;
@@ -85,13 +80,12 @@ internal sealed class SqliteSession : IDisposable
 
             Views = new SqliteViews(_connection, path);
             _writer = new SqliteDeltaWriter(_connection);
-            _lookup = new SqliteApplierLookup(Connect(path, SqliteOpenMode.ReadOnly, LookupCacheKiB));
-            _blocks = new SqliteBlockLookup(Connect(path, SqliteOpenMode.ReadOnly, CacheKiB));
+            Lookup = new SqliteApplierLookup(Connect(path, SqliteOpenMode.ReadOnly, LookupCacheKiB));
+            Blocks = new SqliteBlockLookup(Connect(path, SqliteOpenMode.ReadOnly, CacheKiB));
         }
         catch
         {
-            _lookup?.Dispose();
-            _writer?.Dispose();
+            Lookup?.Dispose();
             _connection.Dispose();
             Verifier?.Dispose();
             throw;
@@ -108,6 +102,10 @@ internal sealed class SqliteSession : IDisposable
     /// <summary>The size of the database without its free pages.</summary>
     public long UsedBytes => (_connection.ReadPragma("page_count") * _connection.ReadPragma("page_size")) - FreeBytes;
 
+    public SqliteApplierLookup Lookup { get; }
+
+    public SqliteBlockLookup Blocks { get; }
+
     public long FreeBytes => _connection.ReadPragma("freelist_count") * _connection.ReadPragma("page_size");
 
     /// <summary>Whether the file can shrink in steps. A file of an older release cannot until it was rebuilt.</summary>
@@ -116,10 +114,10 @@ internal sealed class SqliteSession : IDisposable
     /// <inheritdoc cref="SqliteDeltaWriter.IsSweeping"/>
     public bool IsSweeping => _writer.IsSweeping;
 
-    public static SqliteConnection Connect(string path, SqliteOpenMode mode, int cacheKiB = ScanCacheKiB, string? vfs = ChecksumVfs.Name)
+    public static StoreConnection Connect(string path, SqliteOpenMode mode, int cacheKiB = ScanCacheKiB, string? vfs = ChecksumVfs.Name)
     {
         var settings = new SqliteConnectionStringBuilder { DataSource = path, Mode = mode, Pooling = false, Vfs = vfs };
-        var connection = new SqliteConnection(settings.ToString());
+        var connection = new StoreConnection(settings.ToString());
         try
         {
             connection.Open();
@@ -146,22 +144,6 @@ internal sealed class SqliteSession : IDisposable
 
     public BrokerState Load() => SqliteStateLoader.Load(_connection);
 
-    public MessagePlace? FindMessageId(int topic, ReadOnlySpan<byte> id) => _lookup.FindId(topic, id);
-
-    public void ExcludeMessageIds(int topic, MessageBatchReader batch, Span<bool> excluded) =>
-        _lookup.ExcludeIds(topic, batch, excluded);
-
-    public KeyPlace? FindKey(KeyHash key) => _lookup.FindKey(key);
-
-    public IReadOnlyList<ProducedBatch> FindBatches(ProducerKey producer, ulong through) => _lookup.FindBatches(producer, through);
-
-    public JobRowEntry? SeekJobRow(JobRowKey from) => _lookup.SeekJobRow(from);
-
-    public OpenBlockRow? FindOpenBlock(int topic, int partition) => _lookup.FindOpenBlock(topic, partition);
-
-    public void ExcludeBlocks(int topic, int partition, long firstBlock, BlockProbe probe, Span<bool> excluded) =>
-        _blocks.Exclude(topic, partition, firstBlock, probe, excluded);
-
     /// <summary>
     /// Checkpoints the write-ahead log if it is over its limit, so that the next write starts it from the beginning. SQLite's
     /// automatic checkpoint runs inside the commit, while a lookup may hold an older snapshot, and then never completes.
@@ -184,12 +166,12 @@ internal sealed class SqliteSession : IDisposable
         {
             Verifier.CheckFiles();
             Views.Preserve();
-            _lookup.Refresh();
+            Lookup.Refresh();
             bool isComplete = _connection.ReadAll("PRAGMA wal_checkpoint(PASSIVE)", row => row.GetInt64(1) == row.GetInt64(2))[0];
             IsWalFull = !isComplete && wal.Length > Math.Max(BlockedWalBytesMin, new FileInfo(_path).Length);
 
             // A lookup that begins after a complete checkpoint does not use the log, so it does not prevent the restart.
-            _lookup.Refresh();
+            Lookup.Refresh();
             if (isComplete)
             {
                 WalBase.Record(_connection);
@@ -227,7 +209,7 @@ internal sealed class SqliteSession : IDisposable
 
         Verifier.CheckFiles();
         Views.Preserve();
-        _lookup.Refresh();
+        Lookup.Refresh();
         if (_connection.ExecuteScalar("PRAGMA wal_checkpoint(TRUNCATE)") is 0L)
         {
             WalBase.Record(_connection);
@@ -237,9 +219,9 @@ internal sealed class SqliteSession : IDisposable
     /// <inheritdoc cref="SqliteDeltaWriter.Write"/>
     public void Write(BrokerDelta? delta)
     {
-        _lookup.Pin();
+        Lookup.Pin();
         _writer.Write(delta);
-        _lookup.Refresh(_writer.WrittenKeys, _writer.WrittenIds);
+        Lookup.Refresh(_writer.WrittenKeys, _writer.WrittenIds);
         raw.sqlite3_db_status(_connection.Handle, raw.SQLITE_DBSTATUS_CACHE_WRITE, out int pages, out _, resetFlg: 1);
         _largestWritePages = Math.Max(_largestWritePages, pages);
     }
@@ -315,9 +297,9 @@ internal sealed class SqliteSession : IDisposable
     private void CloseParts()
     {
         Views.Dispose();
-        _blocks.Dispose();
-        _lookup.Dispose();
-        _writer.Dispose();
+        Blocks.Dispose();
+        Lookup.Dispose();
+        _connection.FinalizeStatements();
     }
 
     private int MeasureCache()

@@ -1,7 +1,6 @@
 using Microsoft.Data.Sqlite;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 
@@ -19,7 +18,7 @@ internal static class SqliteStateLoader
                 ReadHash(row, 0),
                 SqliteSchema.ClusterVersionOf(row.GetInt64(2)),
                 row.GetInt64(3),
-                new LogTrim(ReadIndex(row, 4), ReadIndex(row, 5)),
+                new LogTrim(row.GetIndex(4), row.GetIndex(5)),
                 row.GetInt32(6)))[0];
         return new BrokerState(
             applied,
@@ -41,13 +40,13 @@ internal static class SqliteStateLoader
                 row => new OffsetIndexRow(
                     row.GetInt32(0),
                     row.GetInt32(1),
-                    new OffsetIndexItem(row.GetInt64(2), ReadIndex(row, 3), row.GetInt64(4), row.GetInt64(5)))),
+                    new OffsetIndexItem(row.GetInt64(2), row.GetIndex(3), row.GetInt64(4), row.GetInt64(5)))),
             connection.ReadAll(
                 $"SELECT topic, partition, log_index, positions FROM skipped {OfTopics}",
                 row => new SkippedRow(
                     row.GetInt32(0),
                     row.GetInt32(1),
-                    ReadIndex(row, 2),
+                    row.GetIndex(2),
                     SkippedPositions.FromBytes(row.GetFieldValue<byte[]>(3)))),
             connection.ReadAll(
                 $"SELECT topic, partition, offset FROM deleted {OfTopics}",
@@ -64,7 +63,7 @@ internal static class SqliteStateLoader
             Schedules = SqliteSchedules.Load(connection),
             Rewinds = SqliteRewinds.Load(connection),
             ReclaimRequestedAt =
-                connection.ReadAll("SELECT requested_at FROM reclaim", row => ReadIndex(row, 0)).SingleOrDefault(),
+                connection.ReadAll("SELECT requested_at FROM reclaim", row => row.GetIndex(0)).SingleOrDefault(),
         };
     }
 
@@ -73,7 +72,7 @@ internal static class SqliteStateLoader
         connection.ReadAll("SELECT applied_index, hash FROM meta", row => ReadHash(row, 0))[0];
 
     private static LogHash ReadHash(SqliteDataReader row, int column) =>
-        new(ReadIndex(row, column), unchecked((ulong)row.GetInt64(column + 1)));
+        new(row.GetIndex(column), row.GetUInt64(column + 1));
 
     private static TopicRow ReadTopic(SqliteDataReader row) => new(
         row.GetInt32(0),
@@ -83,21 +82,21 @@ internal static class SqliteStateLoader
         {
             Compaction = SqliteCompactionTables.ReadConfig(row, 9),
         },
-        ReadIndex(row, 8));
+        row.GetIndex(8));
 
     private static PartitionRow ReadPartition(SqliteDataReader row) => new(
         row.GetInt32(0),
         row.GetInt32(1),
-        ReadIndex(row, 2),
+        row.GetIndex(2),
         row.GetInt64(3),
         row.GetInt64(4),
-        ReadIndex(row, 5),
+        row.GetIndex(5),
         row.GetInt64(6),
         row.GetInt64(7),
         row.GetInt32(8),
         row.GetInt64(9),
         row.GetInt64(10),
-        unchecked((ulong)row.GetInt64(11)))
+        row.GetUInt64(11))
     {
         Compaction = SqliteCompactionTables.ReadProgress(row, 12),
         Unindexed = row.IsDBNull(16) ? null : new UnindexedTail(row.GetInt64(16), row.GetInt64(17)),
@@ -112,8 +111,8 @@ internal static class SqliteStateLoader
             {
                 ProducerKey key = ReadKey(row);
                 return batches.TryGetValue(key, out (List<ProducedBatch> Resident, int EvictedCount) window)
-                    ? new ProducerRow(key, ReadIndex(row, 3), 0, window.Resident, EvictedCount: window.EvictedCount)
-                    : new ProducerRow(key, ReadIndex(row, 3), 0, []);
+                    ? new ProducerRow(key, row.GetIndex(3), 0, window.Resident, EvictedCount: window.EvictedCount)
+                    : new ProducerRow(key, row.GetIndex(3), 0, []);
             });
     }
 
@@ -146,15 +145,13 @@ internal static class SqliteStateLoader
     }
 
     private static ProducerKey ReadKey(SqliteDataReader row) =>
-        new(row.GetInt32(0), row.GetInt32(1), unchecked((ulong)row.GetInt64(2)));
+        new(row.GetInt32(0), row.GetInt32(1), row.GetUInt64(2));
 
     private static ProducedBatch ReadBatch(SqliteDataReader row) => new(
         SqliteCommands.FromSortable(row.GetInt64(3)),
-        ReadIndex(row, 4),
+        row.GetIndex(4),
         row.GetInt64(5),
         row.GetInt32(6),
         row.GetInt32(7),
         (uint)row.GetInt64(8));
-
-    private static LogIndex ReadIndex(SqliteDataReader row, int column) => new(unchecked((ulong)row.GetInt64(column)));
 }

@@ -9,7 +9,7 @@ namespace Wiber.Node.Broker.StateStore.Sqlite;
 /// Stores the key hash and Kafka configs of topics, and how far the timestamps of a partition are ahead. Writes are part of
 /// the transaction of <see cref="SqliteDeltaWriter"/>.
 /// </summary>
-internal sealed class SqliteTopicOptions(SqliteConnection connection) : IDisposable
+internal sealed class SqliteTopicOptions(StoreConnection connection)
 {
     public const string Tables = """
         CREATE TABLE IF NOT EXISTS topic_options (
@@ -21,11 +21,11 @@ internal sealed class SqliteTopicOptions(SqliteConnection connection) : IDisposa
             PRIMARY KEY (topic, partition)) WITHOUT ROWID;
         """;
 
-    private readonly SqliteStatement _options = new(connection, "INSERT INTO topic_options VALUES (?, ?, ?)");
-    private readonly SqliteStatement _deleteOptions = new(connection, "DELETE FROM topic_options WHERE topic = ?");
-    private readonly SqliteStatement _finished = new(connection, "INSERT OR IGNORE INTO deletes_finished VALUES (?)");
-    private readonly SqliteStatement _deleteFinished = new(connection, "DELETE FROM deletes_finished WHERE topic = ?");
-    private readonly SqliteStatement _lead = new(connection, "INSERT OR REPLACE INTO partition_lead VALUES (?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _options = connection.Prepare("INSERT INTO topic_options VALUES (?, ?, ?)");
+    private readonly SqliteStatement _deleteOptions = connection.Prepare("DELETE FROM topic_options WHERE topic = ?");
+    private readonly SqliteStatement _finished = connection.Prepare("INSERT OR IGNORE INTO deletes_finished VALUES (?)");
+    private readonly SqliteStatement _deleteFinished = connection.Prepare("DELETE FROM deletes_finished WHERE topic = ?");
+    private readonly SqliteStatement _lead = connection.Prepare("INSERT OR REPLACE INTO partition_lead VALUES (?, ?, ?, ?, ?)");
 
     /// <summary>Adds the stored options to topics.</summary>
     public static List<TopicRow> Complete(SqliteConnection connection, List<TopicRow> topics)
@@ -73,14 +73,5 @@ internal sealed class SqliteTopicOptions(SqliteConnection connection) : IDisposa
             _lead.Bind(row.Topic).Bind(row.Partition)
                 .Bind(row.TimestampLead.Us).Bind(row.TimestampLead.From).Bind(row.TimestampLead.To).Run();
         }
-    }
-
-    public void Dispose()
-    {
-        _options.Dispose();
-        _deleteOptions.Dispose();
-        _finished.Dispose();
-        _deleteFinished.Dispose();
-        _lead.Dispose();
     }
 }

@@ -1,12 +1,10 @@
-using Microsoft.Data.Sqlite;
-
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 
 /// <summary>
 /// Deletes what is stored of deleted topics, one table after the other, a piece with every change. Their numbers are never used
 /// again, so nobody finds the rows meanwhile.
 /// </summary>
-internal sealed class SqliteTopicSweep : IDisposable
+internal sealed class SqliteTopicSweep(StoreConnection connection)
 {
     // A piece grows with what is written, as that of the message ids does.
     private const int RowsPerStep = 4096;
@@ -31,23 +29,14 @@ internal sealed class SqliteTopicSweep : IDisposable
         ("live_block", "partition, block"),
     ];
 
-    private readonly SqliteStatement _next;
-    private readonly SqliteStatement[] _delete;
-    private readonly SqliteStatement _changes;
-    private readonly SqliteStatement _done;
+    private readonly SqliteStatement _next = connection.Prepare("SELECT topic FROM deleted_topic ORDER BY topic LIMIT 1");
+    private readonly SqliteStatement[] _delete = Array.ConvertAll(Tables, table => connection.Prepare(
+        $"DELETE FROM {table.Name} WHERE (topic, {table.Key}) IN "
+            + $"(SELECT topic, {table.Key} FROM {table.Name} WHERE topic = ? LIMIT ?)"));
+    private readonly SqliteStatement _changes = connection.Prepare("SELECT changes()");
+    private readonly SqliteStatement _done = connection.Prepare("DELETE FROM deleted_topic WHERE topic = ?");
     private bool _isDone;
     private bool _willBeDone;
-
-    public SqliteTopicSweep(SqliteConnection connection)
-    {
-        _next = new SqliteStatement(connection, "SELECT topic FROM deleted_topic ORDER BY topic LIMIT 1");
-        _delete = Array.ConvertAll(Tables, table => new SqliteStatement(
-            connection,
-            $"DELETE FROM {table.Name} WHERE (topic, {table.Key}) IN "
-                + $"(SELECT topic, {table.Key} FROM {table.Name} WHERE topic = ? LIMIT ?)"));
-        _changes = new SqliteStatement(connection, "SELECT changes()");
-        _done = new SqliteStatement(connection, "DELETE FROM deleted_topic WHERE topic = ?");
-    }
 
     public bool IsSweeping => !_isDone;
 
@@ -58,7 +47,7 @@ internal sealed class SqliteTopicSweep : IDisposable
         long rowsLeft = RowsPerStep + (RowsPerNewRow * newRows);
         while (!_willBeDone && rowsLeft > 0)
         {
-            if (FindNext() is not { } topic)
+            if (_next.ReadInt64() is not { } topic)
             {
                 _willBeDone = true;
                 return;
@@ -67,7 +56,7 @@ internal sealed class SqliteTopicSweep : IDisposable
             for (int table = 0; table < _delete.Length && rowsLeft > 0; table++)
             {
                 _delete[table].Bind(topic).Bind(rowsLeft).Run();
-                rowsLeft -= CountDeleted();
+                rowsLeft -= _changes.ReadInt64() ?? 0;
             }
 
             if (rowsLeft > 0)
@@ -81,27 +70,4 @@ internal sealed class SqliteTopicSweep : IDisposable
 
     /// <summary>The transaction is in the file; a step that is not is done again.</summary>
     public void Committed() => _isDone = _willBeDone;
-
-    public void Dispose()
-    {
-        _next.Dispose();
-        _changes.Dispose();
-        _done.Dispose();
-        Array.ForEach(_delete, statement => statement.Dispose());
-    }
-
-    private long? FindNext()
-    {
-        long? topic = _next.TryRead() ? _next.GetInt64(0) : null;
-        _next.Reset();
-        return topic;
-    }
-
-    private long CountDeleted()
-    {
-        _changes.TryRead();
-        long count = _changes.GetInt64(0);
-        _changes.Reset();
-        return count;
-    }
 }

@@ -3,7 +3,7 @@ using Microsoft.Data.Sqlite;
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 
 /// <summary>The table of <see cref="TransactionRow"/>s. It is a part of <see cref="SqliteDeltaWriter"/>.</summary>
-internal sealed class SqliteTransactions(SqliteConnection connection) : IDisposable
+internal sealed class SqliteTransactions(StoreConnection connection)
 {
     public const string Tables = """
         CREATE TABLE IF NOT EXISTS transaction_state (
@@ -12,10 +12,10 @@ internal sealed class SqliteTransactions(SqliteConnection connection) : IDisposa
             PRIMARY KEY (kind, topic, partition, number)) WITHOUT ROWID;
         """;
 
-    private readonly SqliteStatement _put = new(connection, "INSERT OR REPLACE INTO transaction_state VALUES (?, ?, ?, ?, ?)");
+    private readonly SqliteStatement _put = connection.Prepare("INSERT OR REPLACE INTO transaction_state VALUES (?, ?, ?, ?, ?)");
 
     private readonly SqliteStatement _delete =
-        new(connection, "DELETE FROM transaction_state WHERE kind = ? AND topic = ? AND partition = ? AND number = ?");
+        connection.Prepare("DELETE FROM transaction_state WHERE kind = ? AND topic = ? AND partition = ? AND number = ?");
 
     public static List<TransactionRow> Load(SqliteConnection connection) => connection.ReadAll(
         "SELECT kind, topic, partition, number, value FROM transaction_state",
@@ -31,11 +31,5 @@ internal sealed class SqliteTransactions(SqliteConnection connection) : IDisposa
                 (value is null ? _delete : _put).Bind((long)key.Kind).Bind(key.Topic).Bind(key.Partition).Bind(key.Number);
             (value is null ? statement : statement.Bind(value)).Run();
         }
-    }
-
-    public void Dispose()
-    {
-        _put.Dispose();
-        _delete.Dispose();
     }
 }

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Microsoft.Data.Sqlite;
 using Wiber.Node.Broker.Model;
 
 namespace Wiber.Node.Broker.StateStore.Tries;
@@ -10,14 +9,14 @@ namespace Wiber.Node.Broker.StateStore.Tries;
 /// <param name="filterBytesMax">The memory for Bloom filters, which pay off if most lookups find nothing; 0 disables them.</param>
 /// <param name="summaryBytesMax">The memory for summaries. The default holds about fifteen million entries.</param>
 internal sealed class TrieReader(
-    SqliteConnection connection, string name, int filterBytesMax = 0, int summaryBytesMax = 32 * 1024 * 1024) : IDisposable
+    StoreConnection connection, string name, int filterBytesMax = 0, int summaryBytesMax = 32 * 1024 * 1024)
 {
     /// <summary>The maximum number of keys per call of <see cref="Exclude"/>.</summary>
     public const int ProbesMax = 64;
 
-    private readonly SqliteStatement _summary = new(connection, $"SELECT has_children, fingerprints FROM {name}_head WHERE id = ?");
-    private readonly SqliteStatement _tail = new(connection, $"SELECT tail FROM {name}_head WHERE id = ?");
-    private readonly SqliteStatement _page = new(connection, $"SELECT entries FROM {name}_page WHERE id = ?");
+    private readonly SqliteStatement _summary = connection.Prepare($"SELECT has_children, fingerprints FROM {name}_head WHERE id = ?");
+    private readonly SqliteStatement _tail = connection.Prepare($"SELECT tail FROM {name}_head WHERE id = ?");
+    private readonly SqliteStatement _page = connection.Prepare($"SELECT entries FROM {name}_page WHERE id = ?");
     private readonly BucketCache<BucketSummary> _summaries = new(summaryBytesMax, each => each.Fingerprints.Length * sizeof(ushort));
     private readonly BucketCache<BucketFilter>? _filters = filterBytesMax == 0 ? null : new(filterBytesMax, each => each.Bytes);
     private readonly BucketFilter[] _probed = new BucketFilter[ProbesMax];
@@ -102,8 +101,6 @@ internal sealed class TrieReader(
             }
         }
     }
-
-    public void Dispose() => Array.ForEach([_summary, _tail, _page], statement => statement.Dispose());
 
     /// <summary>Below the second level, too few absent keys pass a bucket's filter to justify caching its summary.</summary>
     private bool IsSearchedOften(TrieBucket bucket) =>

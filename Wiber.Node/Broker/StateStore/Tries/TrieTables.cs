@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Microsoft.Data.Sqlite;
 
 namespace Wiber.Node.Broker.StateStore.Tries;
 
@@ -9,26 +8,25 @@ namespace Wiber.Node.Broker.StateStore.Tries;
 /// </summary>
 /// <param name="connection">The file.</param>
 /// <param name="name">The prefix of the two tables: <see cref="Keys"/> or <see cref="Ids"/>.</param>
-internal sealed class TrieTables(SqliteConnection connection, string name) : IDisposable
+internal sealed class TrieTables(StoreConnection connection, string name)
 {
     public const string Keys = "key";
     public const string Ids = "id";
 
     private readonly SqliteStatement _head =
-        new(connection, $"SELECT has_children, repeats, fingerprints, tail FROM {name}_head WHERE id = ?");
+        connection.Prepare($"SELECT has_children, repeats, fingerprints, tail FROM {name}_head WHERE id = ?");
 
-    private readonly SqliteStatement _page = new(connection, $"SELECT entries FROM {name}_page WHERE id = ?");
-    private readonly SqliteStatement _next = new(connection, $"SELECT id FROM {name}_head WHERE id > ? ORDER BY id LIMIT 1");
-    private readonly SqliteStatement _deleteHeads = new(connection, $"DELETE FROM {name}_head WHERE id >= ? AND id < ?");
-    private readonly SqliteStatement _deletePages = new(connection, $"DELETE FROM {name}_page WHERE id >= ? AND id < ?");
+    private readonly SqliteStatement _page = connection.Prepare($"SELECT entries FROM {name}_page WHERE id = ?");
+    private readonly SqliteStatement _next = connection.Prepare($"SELECT id FROM {name}_head WHERE id > ? ORDER BY id LIMIT 1");
+    private readonly SqliteStatement _deleteHeads = connection.Prepare($"DELETE FROM {name}_head WHERE id >= ? AND id < ?");
+    private readonly SqliteStatement _deletePages = connection.Prepare($"DELETE FROM {name}_page WHERE id >= ? AND id < ?");
 
-    private readonly SqliteStatement _saveHead = new(
-        connection,
+    private readonly SqliteStatement _saveHead = connection.Prepare(
         $"INSERT INTO {name}_head VALUES (?1, ?2, ?3, ?4, ?5) "
             + "ON CONFLICT DO UPDATE SET has_children = ?2, repeats = ?3, fingerprints = ?4, tail = ?5");
 
     private readonly SqliteStatement _savePage =
-        new(connection, $"INSERT INTO {name}_page VALUES (?1, ?2) ON CONFLICT DO UPDATE SET entries = ?2");
+        connection.Prepare($"INSERT INTO {name}_page VALUES (?1, ?2) ON CONFLICT DO UPDATE SET entries = ?2");
 
     public static string Schema(string name) => $"""
         CREATE TABLE IF NOT EXISTS {name}_head (
@@ -103,13 +101,5 @@ internal sealed class TrieTables(SqliteConnection connection, string name) : IDi
     }
 
     /// <summary>The first bucket after a row id, or null. Within a topic, parents come before their children.</summary>
-    public TrieBucket? FindNext(long id)
-    {
-        TrieBucket? next = _next.Bind(id).TryRead() ? TrieBucket.FromId(_next.GetInt64(0)) : null;
-        _next.Reset();
-        return next;
-    }
-
-    public void Dispose() =>
-        Array.ForEach([_head, _page, _next, _deleteHeads, _deletePages, _saveHead, _savePage], statement => statement.Dispose());
+    public TrieBucket? FindNext(long id) => _next.Bind(id).ReadInt64() is { } next ? TrieBucket.FromId(next) : null;
 }

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using Microsoft.Data.Sqlite;
 
 namespace Wiber.Node.Broker.StateStore.Tries;
 
@@ -13,8 +12,7 @@ namespace Wiber.Node.Broker.StateStore.Tries;
 /// <param name="name">The trie, as for <see cref="TrieTables"/>.</param>
 /// <param name="isStale">Whether an entry of a topic will never count again.</param>
 /// <param name="mayHaveStale">Whether to start with a sweep, because an earlier process may not have completed its own.</param>
-internal sealed class TrieWriter(SqliteConnection connection, string name, Func<int, TrieEntry, bool> isStale, bool mayHaveStale)
-    : IDisposable
+internal sealed class TrieWriter(StoreConnection connection, string name, Func<int, TrieEntry, bool> isStale, bool mayHaveStale)
 {
     // A step grows with the transaction, so that the trie does not grow faster than it is swept.
     private const int SweptPerStep = 16 * 1024;
@@ -75,8 +73,6 @@ internal sealed class TrieWriter(SqliteConnection connection, string name, Func<
 
     /// <summary>The transaction is committed. Otherwise its part of the sweep is repeated.</summary>
     public void Committed() => _sweep = _nextSweep;
-
-    public void Dispose() => _tables.Dispose();
 
     private static int CountRepeats(ReadOnlySpan<ushort> stored, ReadOnlySpan<ushort> added)
     {

@@ -186,9 +186,9 @@ public sealed class SqliteSnapshotTests : IDisposable
         broker.CreateTopics(_log, "t");
         BrokerDelta delta = broker.TryFreeze()!;
         string path = Path.Combine(_folder.FullName, "commit.db");
-        using SqliteConnection connection = SqliteSession.Connect(path, SqliteOpenMode.ReadWriteCreate);
+        using StoreConnection connection = SqliteSession.Connect(path, SqliteOpenMode.ReadWriteCreate);
         SqliteSchema.Create(connection, "cluster", "n1");
-        using var writer = new SqliteDeltaWriter(connection);
+        var writer = new SqliteDeltaWriter(connection);
         raw.sqlite3_commit_hook(connection.Handle, _ => 1, null);
 
         SqliteException failure = Assert.Throws<SqliteException>(() => writer.Write(delta));

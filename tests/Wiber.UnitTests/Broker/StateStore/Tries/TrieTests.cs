@@ -11,7 +11,7 @@ namespace Wiber.UnitTests.Broker.StateStore.Tries;
 /// <summary>The hashes share long prefixes, so that a few thousand entries reach every level.</summary>
 public sealed class TrieTests : IDisposable
 {
-    private readonly SqliteConnection _connection = SqliteSession.Connect(":memory:", SqliteOpenMode.ReadWriteCreate);
+    private readonly StoreConnection _connection = SqliteSession.Connect(":memory:", SqliteOpenMode.ReadWriteCreate);
     private readonly Dictionary<KeyHash, long> _newest = [];
     private readonly HashSet<long> _stale = [];
     private readonly Random _random = new(1);
@@ -30,7 +30,7 @@ public sealed class TrieTests : IDisposable
         _readers = [_filtered, new(_connection, "t"), new(_connection, "t", filterBytesMax: 6_000, summaryBytesMax: 8_000)];
     }
 
-    public void Dispose() => Array.ForEach<IDisposable>([.. _readers, _writer, _connection], each => each.Dispose());
+    public void Dispose() => _connection.Dispose();
 
     [Theory]
     [InlineData(7)]
@@ -47,7 +47,7 @@ public sealed class TrieTests : IDisposable
             Assert.DoesNotContain(_random.GetItems(keys, 500), key => !_readers.All(reader => IsFoundCorrectly(reader, key)));
         }
 
-        using var uncached = new TrieReader(_connection, "t", filterBytesMax: 1 << 20);
+        var uncached = new TrieReader(_connection, "t", filterBytesMax: 1 << 20);
         Assert.DoesNotContain(keys, key => !IsFoundCorrectly(uncached, key));
         _stale.UnionWith(_newest.Values);
         for (int step = 0; step < 20; step++)
