@@ -204,6 +204,15 @@ internal sealed class CommandContext(
         Output.Flush();
     }
 
+    /// <summary>Writes a warning to standard error, unless it is null.</summary>
+    public void Warn(string? warning)
+    {
+        if (warning is not null)
+        {
+            Error.WriteLine($"wiber: warning: {warning}");
+        }
+    }
+
     /// <summary>Reads the cluster's configuration file, for a command that works with files or processes.</summary>
     /// <exception cref="ClusterConfigException">There is none, or it cannot be used.</exception>
     /// <exception cref="CommandException">The cluster was specified by addresses.</exception>

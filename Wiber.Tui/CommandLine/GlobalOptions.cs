@@ -78,6 +78,14 @@ internal sealed class GlobalOptions
 /// <summary>Asks before something is lost for good.</summary>
 internal static class Confirmation
 {
+    /// <summary>Adds the option that confirms in advance.</summary>
+    public static Option<bool> AddOption(Command command)
+    {
+        var yes = new Option<bool>("--yes", "-y") { Description = "Do not ask for confirmation." };
+        command.Options.Add(yes);
+        return yes;
+    }
+
     /// <param name="context">Where to ask.</param>
     /// <param name="isGiven">The answer is yes already.</param>
     /// <param name="question">What would be lost.</param>

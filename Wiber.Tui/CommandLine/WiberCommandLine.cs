@@ -219,6 +219,17 @@ internal static class CommandExtensions
             command.Options.Add(option);
         }
     }
+
+    /// <summary>Adds a required argument.</summary>
+    public static Argument<string> AddArgument(this Command command, string name, string description) =>
+        command.AddArgument<string>(name, description, ArgumentArity.ExactlyOne);
+
+    public static Argument<T> AddArgument<T>(this Command command, string name, string description, ArgumentArity arity)
+    {
+        var argument = new Argument<T>(name) { Description = description, Arity = arity };
+        command.Arguments.Add(argument);
+        return argument;
+    }
 }
 
 /// <summary>Prints the help of a command, and after it the verb's notes and examples.</summary>

@@ -26,7 +26,7 @@ internal static class AcceptLossVerb
             Examples:
               wiber node accept-loss n1 --after 4711
             """);
-        var id = new Argument<string>("ID") { Description = "The node ID." };
+        Argument<string> id = verb.AddArgument("ID", "The node ID.");
         var after = new Option<long?>("--after")
         {
             Description = "The last log entry that the node keeps.",
@@ -34,7 +34,6 @@ internal static class AcceptLossVerb
             Required = true,
             CustomParser = NumberRule.Whole("--after", 0, long.MaxValue),
         };
-        verb.Arguments.Add(id);
         verb.Options.Add(after);
         runner.Bind(verb, context => RunAsync(
             context,

@@ -21,11 +21,7 @@ internal static class BackupScheduleVerb
               sudo wiber backup schedule /backups --keep 30 --at 22:30 --token-file backup.token
               sudo wiber backup schedule --remove
             """);
-        var folder = new Argument<string?>("DIRECTORY")
-        {
-            Description = "The directory for the backups.",
-            Arity = ArgumentArity.ZeroOrOne,
-        };
+        Argument<string?> folder = verb.AddArgument<string?>("DIRECTORY", "The directory for the backups.", ArgumentArity.ZeroOrOne);
         Option<long?> keep = CreateKeep($"The number of backups to keep. Default: {BackupSchedule.KeepDefault}.");
         var at = new Option<string?>("--at")
         {
@@ -34,7 +30,6 @@ internal static class BackupScheduleVerb
         };
         var remove = new Option<bool>("--remove") { Description = "Remove the schedule, and keep the backups." };
         Option<bool> user = ServiceVerb.CreateUser();
-        verb.Arguments.Add(folder);
         verb.AddOptions(keep, at, remove, user);
         runner.Bind(verb, async context =>
         {
@@ -79,8 +74,7 @@ internal static class BackupScheduleVerb
         }
     }
 
-    public static Option<long?> CreateKeep(string description) =>
-        new("--keep") { Description = description, HelpName = "N", CustomParser = NumberRule.Whole("--keep", 1, int.MaxValue) };
+    public static Option<long?> CreateKeep(string description) => NumberOption.Whole("--keep", 1, int.MaxValue, description);
 
     private static int Print(CommandContext context, BackupSchedule schedule, string outcome, string text)
     {

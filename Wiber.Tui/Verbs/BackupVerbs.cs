@@ -36,7 +36,7 @@ internal static class BackupVerbs
               wiber backup rescue.wiberbackup --salvage --from corrupt.wiberbackup
               wiber backup verify before-upgrade.wiberbackup
             """);
-        var target = new Argument<string>("FILE") { Description = "The backup file to create, or a directory for it." };
+        Argument<string> target = verb.AddArgument("FILE", "The backup file to create, or a directory for it.");
         var node = new Option<string?>("--node") { Description = "The node to back up from.", HelpName = "ID" };
         var offline = new Option<bool>("--offline")
         {
@@ -58,7 +58,6 @@ internal static class BackupVerbs
         Option<long?> keep = BackupScheduleVerb.CreateKeep(
             "If FILE is a directory: after the backup, delete all but the newest N generated files that have this cluster's id.");
         var scheduled = new Option<bool>("--scheduled") { Description = "Report the outcome to the nodes.", Hidden = true };
-        verb.Arguments.Add(target);
         verb.AddOptions(node, offline, consistency, salvage, from, keep, scheduled);
         verb.Subcommands.Add(CreateVerify(runner));
         verb.Subcommands.Add(BackupScheduleVerb.Create(runner));
@@ -132,8 +131,7 @@ internal static class BackupVerbs
               wiber restore last.wiberbackup --as replacement --keep-tokens admin,shop
               wiber restore last.wiberbackup --as copy --config /srv/copy/cluster.toml
             """);
-        Argument<string> source = FileArgument();
-        verb.Arguments.Add(source);
+        Argument<string> source = AddFile(verb);
         var options = new RestoreArguments(verb);
         runner.Bind(verb, async context =>
         {
@@ -163,8 +161,7 @@ internal static class BackupVerbs
             Examples:
               wiber backup verify before-upgrade.wiberbackup
             """);
-        Argument<string> source = FileArgument();
-        verb.Arguments.Add(source);
+        Argument<string> source = AddFile(verb);
         var checksumsOnly = new Option<bool>("--checksums-only") { Description = "Skip the restore." };
         verb.Options.Add(checksumsOnly);
         runner.Bind(verb, async context =>
@@ -184,7 +181,7 @@ internal static class BackupVerbs
     private static Task<T> WithProgressAsync<T>(CommandContext context, BackupFile file, Func<BackupFile, Task<T>> run) =>
         ProgressLine.RunAsync(context.Streams, report => run(file.WithProgress(report)));
 
-    private static Argument<string> FileArgument() => new("FILE") { Description = "The backup file." };
+    private static Argument<string> AddFile(Verb verb) => verb.AddArgument("FILE", "The backup file.");
 
     private static int Print(CommandContext context, BackupSummary backup, bool wasRestored = false)
     {

@@ -13,33 +13,23 @@ internal sealed class BenchOptions
 
     private static readonly TimeSpan DurationDefault = TimeSpan.FromSeconds(10);
 
-    public Option<long?> Rate { get; } = Whole(
-        "--rate", "The total rate of all producers, in messages per second. Default: unlimited.", 1, 10_000_000);
+    public Option<long?> Rate { get; } = NumberOption.Whole(
+        "--rate", 1, 10_000_000, "The total rate of all producers, in messages per second. Default: unlimited.");
 
-    public Option<long?> Size { get; } = new("--size")
-    {
-        Description = "The payload size, such as 256, 4K or 1M. Default: 256.",
-        HelpName = "SIZE",
-        CustomParser = QuantityRule.Bytes("--size", MessageBatchLimits.PayloadBytesMax),
-    };
+    public Option<long?> Size { get; } = NumberOption.Bytes(
+        "--size", MessageBatchLimits.PayloadBytesMax, "The payload size, such as 256, 4K or 1M. Default: 256.");
 
-    public Option<long?> Producers { get; } = Whole(
-        "--producers", "The number of concurrent producers. Each waits for its acknowledgement. Default: 8.", 1, ProducersMax);
+    public Option<long?> Producers { get; } = NumberOption.Whole(
+        "--producers", 1, ProducersMax, "The number of concurrent producers. Each waits for its acknowledgement. Default: 8.");
 
-    public Option<long?> Batch { get; } = Whole(
-        "--batch",
-        "Messages per request, sent as one encoded batch to partition 0. Default: 1, sent as JSON.",
-        1,
-        MessageBatchLimits.MessagesMax);
+    public Option<long?> Batch { get; } = NumberOption.Whole(
+        "--batch", 1, MessageBatchLimits.MessagesMax,
+        "Messages per request, sent as one encoded batch to partition 0. Default: 1, sent as JSON.");
 
-    public Option<long?> Duration { get; } = new("--duration")
-    {
-        Description = "How long to run, such as 30s or 5m. Default: 10s, or until --count is reached.",
-        HelpName = "TIME",
-        CustomParser = QuantityRule.Time("--duration", DurationMsMax),
-    };
+    public Option<long?> Duration { get; } = NumberOption.Time(
+        "--duration", DurationMsMax, "How long to run, such as 30s or 5m. Default: 10s, or until --count is reached.");
 
-    public Option<long?> Count { get; } = Whole("--count", "The number of messages to publish.", 1, long.MaxValue);
+    public Option<long?> Count { get; } = NumberOption.Whole("--count", 1, long.MaxValue, "The number of messages to publish.");
 
     public Option<string?> Acks { get; } = AcksOption.Create(
         "When a message is acknowledged: once it is on disk on a majority of nodes (quorum), on disk on the leader (leader), or received "
@@ -84,12 +74,5 @@ internal sealed class BenchOptions
         0 => throw new CommandException(ExitCode.Usage, "--duration must be greater than 0"),
         { } ms => TimeSpan.FromMilliseconds(ms),
         null => arguments.GetValue(Count) is null ? DurationDefault : null,
-    };
-
-    private static Option<long?> Whole(string name, string description, long min, long max) => new(name)
-    {
-        Description = description,
-        HelpName = "N",
-        CustomParser = NumberRule.Whole(name, min, max),
     };
 }

@@ -55,10 +55,9 @@ internal static class CertVerb
               wiber cert node n4 --host 10.0.0.4
               wiber cert node n1 --host n1.example.org --host 10.0.0.1
             """);
-        var id = new Argument<string>("ID") { Description = "The node ID." };
+        Argument<string> id = verb.AddArgument("ID", "The node ID.");
         Option<string[]> hosts = HostsOption("A host name or IP address of the node. Default: its host in cluster.toml.");
         Option<int> days = DaysOption();
-        verb.Arguments.Add(id);
         verb.AddOptions(hosts, days);
         runner.Bind(verb, context => IssueAsync(
             context, days, issuer => issuer.IssueForNode(context.Arguments.GetRequiredValue(id), context.Arguments.GetValue(hosts) ?? [])));
@@ -92,9 +91,8 @@ internal static class CertVerb
               wiber cert renew
               wiber cert renew n2 --days 90
             """);
-        Argument<string[]> nodes = SetupVerbs.NodesArgument();
+        Argument<string[]> nodes = SetupVerbs.AddNodes(verb);
         Option<int> days = DaysOption();
-        verb.Arguments.Add(nodes);
         verb.Options.Add(days);
         runner.Bind(verb, async context =>
         {

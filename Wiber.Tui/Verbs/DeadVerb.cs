@@ -17,8 +17,6 @@ internal static class DeadVerb
 {
     private const int SendBackBatch = 100;
 
-    private const string TopicNote = "The dead-letter topic, such as orders.dead.";
-
     public static Verb Create(CommandRunner runner)
     {
         var verb = new Verb("dead", "List, inspect and republish dead-lettered messages.", """
@@ -208,22 +206,11 @@ internal static class DeadVerb
         return verb;
     }
 
-    private static Argument<string> AddTopic(Verb verb)
-    {
-        var topic = new Argument<string>("TOPIC") { Description = TopicNote };
-        verb.Arguments.Add(topic);
-        return topic;
-    }
+    private static Argument<string> AddTopic(Verb verb) => verb.AddArgument("TOPIC", "The dead-letter topic, such as orders.dead.");
 
     private static Option<int?> AddPartition(Verb verb)
     {
-        Func<ArgumentResult, long> parse = NumberRule.Whole("--partition", 0);
-        var partition = new Option<int?>("--partition", "-p")
-        {
-            Description = "The partition, if the topic has more than one.",
-            HelpName = "N",
-            CustomParser = result => (int)Math.Min(parse(result), int.MaxValue),
-        };
+        Option<int?> partition = NumberOption.Partition("The partition, if the topic has more than one.");
         verb.Options.Add(partition);
         return partition;
     }

@@ -45,7 +45,7 @@ internal static class DemoVerb
 
             try
             {
-                demo = await new DemoRun(cluster, text => Tell(context, text)).RunAsync(deadline.Token);
+                demo = await new DemoRun(cluster, MemberVerbs.ProgressOf(context)).RunAsync(deadline.Token);
             }
             catch (OperationCanceledException) when (!context.CancellationToken.IsCancellationRequested)
             {
@@ -56,13 +56,6 @@ internal static class DemoVerb
 
         Print(context, demo);
         return demo.Passed ? ExitCode.Done : ExitCode.Failed;
-    }
-
-    private static void Tell(CommandContext context, string text)
-    {
-        TextWriter told = context.IsJson ? context.Error : context.Output;
-        told.WriteLine(text);
-        told.Flush();
     }
 
     private static void Print(CommandContext context, DemoDocument demo) =>

@@ -20,11 +20,8 @@ internal static class DiagnosticsVerb
               wiber diagnostics
               wiber diagnostics case-17.zip --log-lines 100 --force
             """);
-        var file = new Argument<string?>("FILE")
-        {
-            Description = "The file to create. Default: wiber-diagnostic-DATE.zip.",
-            Arity = ArgumentArity.ZeroOrOne,
-        };
+        Argument<string?> file = verb.AddArgument<string?>(
+            "FILE", "The file to create. Default: wiber-diagnostic-DATE.zip.", ArgumentArity.ZeroOrOne);
         var lines = new Option<long>("--log-lines")
         {
             Description = "The number of lines to include from the end of each log.",
@@ -33,7 +30,6 @@ internal static class DiagnosticsVerb
             CustomParser = NumberRule.Whole("--log-lines", 0),
         };
         var force = new Option<bool>("--force") { Description = "Overwrite an existing file." };
-        verb.Arguments.Add(file);
         verb.AddOptions(lines, force);
         runner.Bind(verb, async context =>
         {

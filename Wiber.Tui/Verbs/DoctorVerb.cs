@@ -48,18 +48,11 @@ internal static class DoctorVerb
         {
             Description = "Send one test alert to the webhook or program, and exit: with 1 if it was not accepted.",
         };
-        var timeLimit = new Option<long?>("--time-limit")
-        {
-            Description = "With --watch, end a delivery after this time and retry it, up to 7d, or 0 for no limit. Default: 1m.",
-            HelpName = "TIME",
-            CustomParser = QuantityRule.Time("--time-limit", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
-        };
-        var program = new Argument<string[]>("PROGRAM")
-        {
-            Description = "With --watch, the program to run for each alert and its arguments, after --.",
-            Arity = ArgumentArity.ZeroOrMore,
-        };
-        verb.Arguments.Add(program);
+        Option<long?> timeLimit = NumberOption.Time(
+            "--time-limit", GroupConsumerOptions.TimeLimitMax,
+            "With --watch, end a delivery after this time and retry it, up to 7d, or 0 for no limit. Default: 1m.");
+        Argument<string[]> program = verb.AddArgument<string[]>(
+            "PROGRAM", "With --watch, the program to run for each alert and its arguments, after --.", ArgumentArity.ZeroOrMore);
         Array.ForEach<Option>([machine, watch.Watch, watch.Webhook, watch.WebhookFile, watch.Format, test, timeLimit], verb.Options.Add);
         runner.Bind(verb, context =>
         {

@@ -35,7 +35,7 @@ internal static class FaultVerb
               wiber fault add DropLink --node n1 --to n2
               wiber fault add Random --seed 42
             """);
-        var kind = new Argument<string>("KIND") { Description = $"The fault: {string.Join(", ", Enum.GetNames<FaultKind>())}." };
+        Argument<string> kind = verb.AddArgument("KIND", $"The fault: {string.Join(", ", Enum.GetNames<FaultKind>())}.");
         Option<string?> topic = Text("--topic", "TOPIC", "The topic whose messages are counted. Default: the only one.");
         Option<string?> group = Text("--group", "GROUP", "The consumer group or queue. Default: the only one, if the fault needs it.");
         var at = new Option<int?>("--at") { Description = "Fire at the Nth message from now. Default: the next one, or at once.", HelpName = "N" };
@@ -47,7 +47,6 @@ internal static class FaultVerb
         Option<string?> to = Text("--to", "NODE", "The node that DropLink keeps from hearing --node. Default: all others.");
         var seed = new Option<int?>("--seed") { Description = "The seed of Random.", HelpName = "N" };
         var yes = new Option<bool>("--yes", "-y") { Description = "Do not ask for confirmation before LoseDisk deletes a node's data." };
-        verb.Arguments.Add(kind);
         verb.AddOptions(topic, group, at, on, hold, duration, delay, node, to, seed, yes);
         runner.Bind(verb, async context =>
         {
@@ -91,8 +90,8 @@ internal static class FaultVerb
               wiber fault add Hold --group billing --at 7
               wiber fault run -- ./restart-billing
             """);
-        var program = new Argument<string[]>("PROGRAM") { Description = "The program and its arguments, after --.", Arity = ArgumentArity.OneOrMore };
-        verb.Arguments.Add(program);
+        Argument<string[]> program = verb.AddArgument<string[]>(
+            "PROGRAM", "The program and its arguments, after --.", ArgumentArity.OneOrMore);
         runner.Bind(verb, async context =>
         {
             string[] command = context.Arguments.GetRequiredValue(program);
@@ -133,7 +132,7 @@ internal static class FaultVerb
             Examples:
               wiber fault verify orders --group billing --by order --results invoices.txt --once --in-order
             """);
-        var topic = new Argument<string>("TOPIC") { Description = "The topic." };
+        Argument<string> topic = verb.AddArgument("TOPIC", "The topic.");
         Option<string?> group = Text("--group", "GROUP", "The consumer group or queue to wait for.");
         Option<string?> by = Text("--by", "FIELD", "The field of the JSON payload that names a message. Default: the whole payload.");
         Option<string?> results = Text("--results", "FILE", "The name of each result, one per line, in order. Default: the stored messages.");
@@ -142,7 +141,6 @@ internal static class FaultVerb
         var inOrder = new Option<bool>("--in-order") { Description = "Fail unless the results of each key are in the stored order." };
         Option<string?> timeline = Text("--timeline", "FILE", "The HTML file or the folder to write on failure. Default: a new file in TestResults.");
         Option<long?> within = Time("--within", "How long the group may make no progress. Default: 30s.");
-        verb.Arguments.Add(topic);
         verb.AddOptions(group, by, results, expected, once, inOrder, timeline, within);
         runner.Bind(verb, async context =>
         {

@@ -10,36 +10,26 @@ namespace Wiber.Tui.Verbs;
 /// <summary>The options that say where a gateway listens.</summary>
 internal sealed class GatewayPlace
 {
-    private readonly Option<int?> _port;
-    private readonly Option<IPAddress> _address;
+    private readonly Option<int?> _port = NumberOption.Port(
+        "--port", $"The dashboard port. Default: {GatewayOptions.PortVariable} if set, otherwise {GatewayOptions.PortDefault}.");
+
+    private readonly Option<IPAddress> _address = new("--address")
+    {
+        Description = "The local IP address to listen on. Default: 127.0.0.1, which only this machine can reach.",
+        HelpName = "IP",
+        DefaultValueFactory = _ => IPAddress.Loopback,
+        CustomParser = ParseAddress,
+    };
+
     private readonly Option<bool> _allowPlaintext = new("--allow-plaintext")
     {
         Description = "Allow other machines to access the dashboard without TLS.",
     };
 
-    private GatewayPlace()
-    {
-        _port = new Option<int?>("--port")
-        {
-            Description = $"The dashboard port. Default: {GatewayOptions.PortVariable} if set, otherwise {GatewayOptions.PortDefault}.",
-            HelpName = "PORT",
-            CustomParser = NumberRule.Port("--port"),
-        };
-        _address = new Option<IPAddress>("--address")
-        {
-            Description = "The local IP address to listen on. Default: 127.0.0.1, which only this machine can reach.",
-            HelpName = "IP",
-            DefaultValueFactory = _ => IPAddress.Loopback,
-            CustomParser = ParseAddress,
-        };
-    }
-
     public static GatewayPlace AddTo(Command command)
     {
         var place = new GatewayPlace();
-        command.Options.Add(place._port);
-        command.Options.Add(place._address);
-        command.Options.Add(place._allowPlaintext);
+        command.AddOptions(place._port, place._address, place._allowPlaintext);
         return place;
     }
 

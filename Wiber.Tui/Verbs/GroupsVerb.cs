@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Parsing;
 using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Api.Groups;
@@ -125,13 +124,7 @@ internal static class GroupsVerb
             """);
         Argument<string> group = verbs.AddName(verb);
         var topic = new Option<string>("--topic") { Description = "The topic.", HelpName = "TOPIC", Required = true };
-        Func<ArgumentResult, long> parsePartition = NumberRule.Whole("--partition", 0);
-        var partition = new Option<int?>("--partition", "-p")
-        {
-            Description = "Reset only this partition. Default: all partitions of the topic.",
-            HelpName = "N",
-            CustomParser = result => (int)Math.Min(parsePartition(result), int.MaxValue),
-        };
+        Option<int?> partition = NumberOption.Partition("Reset only this partition. Default: all partitions of the topic.");
         var to = new Option<string?>("--to") { Description = "The new position or offset.", HelpName = "earliest|latest|N" };
         Option<DateTimeOffset?> since = FilterOptions.Time("--since", "Reset to the first message at or after this time.");
         verb.AddOptions(topic, partition, to, since);
@@ -165,10 +158,7 @@ internal static class GroupsVerb
                 await QueueReset.RunAsync(client, arguments.GetRequiredValue(group), reset, context.CancellationToken);
             verbs.Print(context, after);
             await context.Output.FlushAsync(context.CancellationToken);
-            if (warning is not null)
-            {
-                context.Error.WriteLine($"wiber: warning: {warning}");
-            }
+            context.Warn(warning);
 
             return ExitCode.Done;
         });

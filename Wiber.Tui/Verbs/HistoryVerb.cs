@@ -21,7 +21,7 @@ internal static class HistoryVerb
               wiber history orders 20 --sender ana --text refund
               wiber history orders --consistency local
             """);
-        var topic = new Argument<string>("TOPIC") { Description = "The topic." };
+        Argument<string> topic = verb.AddArgument("TOPIC", "The topic.");
         var count = new Argument<long>("N")
         {
             Description = "The number of messages to print.",
@@ -29,7 +29,6 @@ internal static class HistoryVerb
             CustomParser = NumberRule.Whole("N", 1),
         };
         var filters = new FilterOptions();
-        verb.Arguments.Add(topic);
         verb.Arguments.Add(count);
         filters.AddTo(verb);
         verb.Options.Add(ConsistencyOption.Create());

@@ -164,8 +164,7 @@ internal static class IsolationVerbs
         Func<WiberClient, Uri, CommandContext, Task<NodeIsolation>> change)
     {
         var verb = new Verb(name, description, notes);
-        var node = new Argument<string>("NODE") { Description = "The node ID in cluster.toml, such as n1." };
-        verb.Arguments.Add(node);
+        Argument<string> node = verb.AddArgument("NODE", "The node ID in cluster.toml, such as n1.");
         verb.AddOptions(options);
         runner.Bind(verb, async context =>
         {

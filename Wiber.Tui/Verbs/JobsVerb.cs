@@ -41,14 +41,13 @@ internal static class JobsVerb
               wiber jobs retry render --state dead
               wiber jobs wait render
             """);
-        var queue = new Argument<string?>("QUEUE") { Description = "The queue. Default: all queues.", Arity = ArgumentArity.ZeroOrOne };
+        Argument<string?> queue = verb.AddArgument<string?>("QUEUE", "The queue. Default: all queues.", ArgumentArity.ZeroOrOne);
         var max = new Option<long?>("--max", "-n")
         {
             Description = "List at most N jobs. Default: 100 in a terminal, otherwise all.",
             HelpName = "N",
             CustomParser = NumberRule.Whole("--max", 1, int.MaxValue),
         };
-        verb.Arguments.Add(queue);
         var selection = new JobSelection(verb);
         var byError = new Option<bool>("--by-error")
         {
@@ -231,12 +230,8 @@ internal static class JobsVerb
               wiber jobs wait render intro --within 10m
               wiber jobs wait --run nightly
             """);
-        var within = new Option<long?>("--within")
-        {
-            Description = "Stop waiting after this time, up to 7d. Default: 0, no limit.",
-            HelpName = "TIME",
-            CustomParser = QuantityRule.Time("--within", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
-        };
+        Option<long?> within = NumberOption.Time(
+            "--within", GroupConsumerOptions.TimeLimitMax, "Stop waiting after this time, up to 7d. Default: 0, no limit.");
         var wholeRun = new Option<bool>("--whole-run") { Description = "Wait for the run that begins with each selected job." };
         verb.AddOptions(within, wholeRun);
         Add(runner, parent, verb, needsSelection: false, async (context, client, queue, selection) =>

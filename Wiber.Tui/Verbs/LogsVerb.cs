@@ -27,7 +27,7 @@ internal static class LogsVerb
               wiber logs n1 --follow
               wiber logs n1 --raw --follow | jq 'select(.level == "WRN")'
             """);
-        var node = new Argument<string>("NODE") { Description = "The node ID in cluster.toml, such as n1." };
+        Argument<string> node = verb.AddArgument("NODE", "The node ID in cluster.toml, such as n1.");
         var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new lines until interrupted." };
         var tail = new Option<long>("--tail", "-n")
         {
@@ -37,7 +37,6 @@ internal static class LogsVerb
             CustomParser = NumberRule.Whole("--tail", 0),
         };
         var raw = new Option<bool>("--raw") { Description = "Print lines exactly as they are in the file, including JSON lines." };
-        verb.Arguments.Add(node);
         verb.AddOptions(follow, tail, raw);
         runner.Bind(verb, async context =>
         {

@@ -31,12 +31,6 @@ internal static class MemberVerbs
         return verb;
     }
 
-    public static Option<int?> PortOption(string name, string description)
-    {
-        Func<System.CommandLine.Parsing.ArgumentResult, int?> parse = NumberRule.Port(name);
-        return new Option<int?>(name) { Description = description, HelpName = "PORT", CustomParser = result => parse(result) };
-    }
-
     /// <summary>Prints each line at once: to standard output, or to standard error if the result is JSON.</summary>
     public static Action<string> ProgressOf(CommandContext context) => line =>
     {
@@ -60,19 +54,18 @@ internal static class MemberVerbs
               wiber node add n4 --learner
               wiber node add n4 --host 10.0.0.4 --port 9101 --no-start      already running on another machine
             """);
-        var id = new Argument<string>("ID") { Description = "The ID of the new node." };
+        Argument<string> id = verb.AddArgument("ID", "The ID of the new node.");
         var host = new Option<string?>("--host")
         {
             Description = "The host name or IP address of the node. Default: the host of the last node.",
             HelpName = "HOST",
         };
-        Option<int?> port = PortOption("--port", "The client port. Default: the next free port after those of the other nodes.");
-        Option<int?> peerPort = PortOption("--peer-port", "The port for traffic between nodes. Default: the client port plus 1000.");
-        Option<int?> kafkaPort = PortOption(
+        Option<int?> port = NumberOption.Port("--port", "The client port. Default: the next free port after those of the other nodes.");
+        Option<int?> peerPort = NumberOption.Port("--peer-port", "The port for traffic between nodes. Default: the client port plus 1000.");
+        Option<int?> kafkaPort = NumberOption.Port(
             "--kafka-port", "The port for Kafka clients. Default: chosen if other nodes have one, except with --no-start.");
         var learner = new Option<bool>("--learner") { Description = "Add a learner, which replicates and serves reads but never votes." };
         var noStart = new Option<bool>("--no-start") { Description = "Do not start the node, because it is already running." };
-        verb.Arguments.Add(id);
         verb.AddOptions(host, port, peerPort, kafkaPort, learner, noStart);
         runner.Bind(verb, context =>
         {
@@ -104,8 +97,7 @@ internal static class MemberVerbs
               wiber node remove n4
               wiber node remove $(wiber status --json | jq -r .leader)
             """);
-        var id = new Argument<string>("ID") { Description = "The node ID." };
-        verb.Arguments.Add(id);
+        Argument<string> id = verb.AddArgument("ID", "The node ID.");
         runner.Bind(verb, context => ReportAsync(
             context,
             tell => new NodeRemoval(

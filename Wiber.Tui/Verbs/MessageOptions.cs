@@ -105,7 +105,8 @@ internal static class KeyBytesOption
 /// <summary>The options of <c>wiber receive|history</c> that say which messages are wanted.</summary>
 internal sealed class FilterOptions
 {
-    private readonly Option<int?> _partition;
+    private readonly Option<int?> _partition =
+        NumberOption.Partition("Only this partition. Default: all partitions, in the order in which messages were stored.");
     private readonly Option<string?> _sender = Text("--sender", "NAME", "Only messages from this sender.", "-s");
     private readonly Option<string?> _recipient = Text("--recipient", "NAME", "Only messages for this recipient.", "-r");
     private readonly Option<string?> _key = Text("--key", "KEY", "Only messages with this key.", "-k");
@@ -125,17 +126,6 @@ internal sealed class FilterOptions
     {
         Description = "Only current values: the latest message of each key, unless it is a tombstone. Requires a compacted topic.",
     };
-
-    public FilterOptions()
-    {
-        Func<ArgumentResult, long> parse = NumberRule.Whole("--partition", 0);
-        _partition = new Option<int?>("--partition", "-p")
-        {
-            Description = "Only this partition. Default: all partitions, in the order in which messages were stored.",
-            HelpName = "N",
-            CustomParser = result => (int)Math.Min(parse(result), int.MaxValue),
-        };
-    }
 
     public IEnumerable<Option> All => [_partition, _sender, _recipient, _key, _keyBytes, _id, _headers, _text, _until, _current];
 
@@ -207,13 +197,10 @@ internal sealed class OrderOptions
         HelpName = "log|timestamp",
     };
 
-    private readonly Option<long?> _window = new("--window")
-    {
-        Description = "With --order timestamp: how long to buffer a message to wait for messages with earlier timestamps, up to 1m. "
-            + "Default: 5s.",
-        HelpName = "TIME",
-        CustomParser = QuantityRule.Time("--window", WindowMsMax),
-    };
+    private readonly Option<long?> _window = NumberOption.Time(
+        "--window", WindowMsMax,
+        "With --order timestamp: how long to buffer a message to wait for messages with earlier timestamps, up to 1m. "
+            + "Default: 5s.");
 
     public OrderOptions() => _order.AcceptOnlyFromAmong("log", ByTime);
 

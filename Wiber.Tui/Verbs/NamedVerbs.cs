@@ -80,8 +80,7 @@ internal sealed class NamedVerbs<T>(
     {
         var verb = new Verb("delete", summary, notes);
         Argument<string> name = AddName(verb);
-        var yes = new Option<bool>("--yes", "-y") { Description = "Do not ask for confirmation." };
-        verb.Options.Add(yes);
+        Option<bool> yes = Confirmation.AddOption(verb);
         runner.Bind(verb, async context =>
         {
             string chosen = context.Arguments.GetRequiredValue(name);
@@ -91,19 +90,14 @@ internal sealed class NamedVerbs<T>(
             string[] losses = findLosses is null ? [] : await findLosses(client, chosen, context.CancellationToken);
             Confirmation.Require(context, isConfirmed, question(chosen) + string.Concat(losses.Select(loss => $" Then {loss}.")));
             await delete(client, chosen, context.CancellationToken);
-            Array.ForEach(losses, loss => context.Error.WriteLine($"wiber: warning: {loss}"));
+            Array.ForEach(losses, context.Warn);
             return ExitCode.Done;
         });
         return verb;
     }
 
     /// <summary>The argument that names one.</summary>
-    public Argument<string> AddName(Verb verb)
-    {
-        var name = new Argument<string>(noun.ToUpperInvariant()) { Description = $"The {noun}." };
-        verb.Arguments.Add(name);
-        return name;
-    }
+    public Argument<string> AddName(Verb verb) => verb.AddArgument(noun.ToUpperInvariant(), $"The {noun}.");
 
     public void Print(CommandContext context, T item) =>
         context.Print(context.IsJson ? [toJson(item)] : toText(item, context.Palette));

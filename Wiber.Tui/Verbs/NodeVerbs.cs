@@ -49,8 +49,7 @@ internal static class NodeVerbs
         Func<NodeControl, CancellationToken, Task<NodeActionResult>> act)
     {
         var verb = new Verb(name, description, notes);
-        var node = new Argument<string>("NODE") { Description = "The node ID in cluster.toml, such as n1." };
-        verb.Arguments.Add(node);
+        Argument<string> node = verb.AddArgument("NODE", "The node ID in cluster.toml, such as n1.");
         runner.Bind(verb, async context =>
         {
             ClusterConfig config = await context.LoadClusterAsync();

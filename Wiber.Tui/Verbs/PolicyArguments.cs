@@ -8,30 +8,19 @@ namespace Wiber.Tui.Verbs;
 /// <summary>The options that set the policy of a queue.</summary>
 internal sealed class PolicyArguments
 {
-    private readonly Option<long?> _attempts = new("--attempts")
-    {
-        Description = "A job is dead after N failed attempts, up to 1000, or never with 0. Initially 10.",
-        HelpName = "N",
-        CustomParser = NumberRule.Whole("--attempts", 0, 1_000),
-    };
+    private readonly Option<long?> _attempts = NumberOption.Whole(
+        "--attempts", 0, 1_000, "A job is dead after N failed attempts, up to 1000, or never with 0. Initially 10.");
 
     private readonly Option<long?> _pause = Time("--pause", daysMax: 1, "The first backoff, which doubles after each attempt. Initially 30s.");
     private readonly Option<long?> _longestPause = Time("--longest-pause", daysMax: 1, "The maximum backoff. Initially 2h.");
     private readonly Option<long?> _timeLimit = Time("--time-limit", daysMax: 7, "Fail an attempt after this time, or never with 0. Initially 1h.");
 
-    private readonly Option<long?> _retention = new("--retention")
-    {
-        Description = "Delete done jobs, their IDs and their output at this age, or never with 0. Initially 7d.",
-        HelpName = "TIME",
-        CustomParser = QuantityRule.Time("--retention", 36_500 * TimeSpan.MillisecondsPerDay),
-    };
+    private readonly Option<long?> _retention = NumberOption.Time(
+        "--retention", 36_500 * TimeSpan.MillisecondsPerDay,
+        "Delete done jobs, their IDs and their output at this age, or never with 0. Initially 7d.");
 
-    private readonly Option<long?> _maxRunning = new("--max-running")
-    {
-        Description = "Run at most N jobs at a time across all workers, or any number with 0. Initially 0.",
-        HelpName = "N",
-        CustomParser = NumberRule.Whole("--max-running", 0, int.MaxValue),
-    };
+    private readonly Option<long?> _maxRunning = NumberOption.Whole(
+        "--max-running", 0, int.MaxValue, "Run at most N jobs at a time across all workers, or any number with 0. Initially 0.");
 
     private readonly Option<string?> _rateLimit = new("--rate-limit")
     {
@@ -77,10 +66,6 @@ internal sealed class PolicyArguments
         return text;
     }
 
-    private static Option<long?> Time(string name, int daysMax, string description) => new(name)
-    {
-        Description = description,
-        HelpName = "TIME",
-        CustomParser = QuantityRule.Time(name, daysMax * TimeSpan.MillisecondsPerDay),
-    };
+    private static Option<long?> Time(string name, int daysMax, string description) =>
+        NumberOption.Time(name, TimeSpan.FromDays(daysMax), description);
 }

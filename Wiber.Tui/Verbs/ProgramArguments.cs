@@ -30,27 +30,17 @@ internal sealed class ProgramArguments
         CustomParser = result => NumberRule.Whole("--max", 1)(result),
     };
 
-    private readonly Option<long?> _parallel = new("--parallel")
-    {
-        Description = "Process up to N messages at a time, 1 to 256. Default: 1.",
-        HelpName = "N",
-        CustomParser = NumberRule.Whole("--parallel", 1, 256),
-    };
+    private readonly Option<long?> _parallel = NumberOption.Whole(
+        "--parallel", 1, 256, "Process up to N messages at a time, 1 to 256. Default: 1.");
 
-    private readonly Option<long?> _timeLimit = new("--time-limit")
-    {
-        Description = "Stop the program and fail the attempt after this time, up to 7d, or 0 for no limit. "
-            + "Default: a queue's policy, otherwise 0.",
-        HelpName = "TIME",
-        CustomParser = QuantityRule.Time("--time-limit", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
-    };
+    private readonly Option<long?> _timeLimit = NumberOption.Time(
+        "--time-limit", GroupConsumerOptions.TimeLimitMax,
+        "Stop the program and fail the attempt after this time, up to 7d, or 0 for no limit. "
+            + "Default: a queue's policy, otherwise 0.");
 
-    private readonly Option<long?> _shutdownGrace = new("--shutdown-grace")
-    {
-        Description = "How long running programs may continue after Ctrl+C or SIGTERM, up to 7d. Default: 10s.",
-        HelpName = "TIME",
-        CustomParser = QuantityRule.Time("--shutdown-grace", (long)GroupConsumerOptions.TimeLimitMax.TotalMilliseconds),
-    };
+    private readonly Option<long?> _shutdownGrace = NumberOption.Time(
+        "--shutdown-grace", GroupConsumerOptions.TimeLimitMax,
+        "How long running programs may continue after Ctrl+C or SIGTERM, up to 7d. Default: 10s.");
 
     private readonly Option<bool> _reply = new("--reply")
     {

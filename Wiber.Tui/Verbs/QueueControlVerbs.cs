@@ -69,8 +69,7 @@ internal static class QueueControlVerbs
             Examples:
               wiber queue delete reports
             """);
-        var yes = new Option<bool>("--yes", "-y") { Description = "Do not ask for confirmation." };
-        verb.Options.Add(yes);
+        Option<bool> yes = Confirmation.AddOption(verb);
         return Bind(runner, verb, (context, client, queue) =>
         {
             if (queue.Workers > 0)

@@ -19,9 +19,9 @@ internal static class QueueHistoryVerb
               wiber queue history
               wiber queue history reports --since 7d
             """);
-        var queue = new Argument<string?>("QUEUE") { Description = "The queue. Default: all queues together.", Arity = ArgumentArity.ZeroOrOne };
+        Argument<string?> queue = verb.AddArgument<string?>(
+            "QUEUE", "The queue. Default: all queues together.", ArgumentArity.ZeroOrOne);
         Option<DateTimeOffset?> since = FilterOptions.Time("--since", "Start with the hour of this time instead of showing 24 hours.");
-        verb.Arguments.Add(queue);
         verb.Options.Add(since);
         runner.Bind(verb, async context =>
         {

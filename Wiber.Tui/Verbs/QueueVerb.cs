@@ -34,12 +34,7 @@ internal static class QueueVerb
         return verb;
     }
 
-    public static Argument<string> AddName(Verb verb)
-    {
-        var name = new Argument<string>("QUEUE") { Description = "The queue." };
-        verb.Arguments.Add(name);
-        return name;
-    }
+    public static Argument<string> AddName(Verb verb) => verb.AddArgument("QUEUE", "The queue.");
 
     private static Verb CreateCreate(CommandRunner runner)
     {
@@ -161,10 +156,7 @@ internal static class QueueVerb
             QueueDescription queue = await request(context, client, context.Arguments.GetRequiredValue(name));
             QueueSummary? summary = showsJobs && !context.IsJson ? await TrySummarizeAsync(client, queue, context.CancellationToken) : null;
             context.Print(context.IsJson ? [JsonLine.Of(queue)] : QueuesText.ToDetails(queue, summary, context.Palette));
-            if (queue.Warning is { } warning)
-            {
-                context.Error.WriteLine($"wiber: warning: {warning}");
-            }
+            context.Warn(queue.Warning);
 
             return ExitCode.Done;
         });

@@ -53,7 +53,7 @@ internal static class QuotasVerb
               wiber quotas set shop --topics 50 --groups 100 --stored-bytes 10G --publish-rate 5M
               wiber quotas set shop --remove publish_rate
             """);
-        var name = new Argument<string>("NAME") { Description = "The token name." };
+        Argument<string> name = verb.AddArgument("NAME", "The token name.");
         Option<long?>[] limits = Array.ConvertAll(Quotas, quota => CreateOption(quota.Resource, quota.Description));
         var remove = new Option<string[]>("--remove")
         {
@@ -67,7 +67,6 @@ internal static class QuotasVerb
             HelpName = "TOPIC",
             Arity = ArgumentArity.OneOrMore,
         };
-        verb.Arguments.Add(name);
         Array.ForEach<Option>([.. limits, remove, topics], verb.Options.Add);
         Bind(
             runner,
@@ -94,12 +93,11 @@ internal static class QuotasVerb
               wiber quotas release shop connections
               wiber quotas release shop groups delayed_messages --yes
             """);
-        var name = new Argument<string>("NAME") { Description = "The token name." };
-        var resources = new Argument<string[]>("RESOURCE")
-        {
-            Description = "One or more of connections, transactional_ids, schedules, delayed_messages, topics and groups.",
-            Arity = ArgumentArity.OneOrMore,
-        };
+        Argument<string> name = verb.AddArgument("NAME", "The token name.");
+        Argument<string[]> resources = verb.AddArgument<string[]>(
+            "RESOURCE",
+            "One or more of connections, transactional_ids, schedules, delayed_messages, topics and groups.",
+            ArgumentArity.OneOrMore);
         resources.Validators.Add(result =>
         {
             if (Normalize([.. result.Tokens.Select(token => token.Value)]).Except(Releasable).FirstOrDefault() is { } unknown)
@@ -107,10 +105,7 @@ internal static class QuotasVerb
                 result.AddError($"cannot release \"{unknown}\"; RESOURCE must be one of: {string.Join(", ", Releasable)}");
             }
         });
-        var yes = new Option<bool>("--yes", "-y") { Description = "Do not ask for confirmation." };
-        verb.Arguments.Add(name);
-        verb.Arguments.Add(resources);
-        verb.Options.Add(yes);
+        Option<bool> yes = Confirmation.AddOption(verb);
         Bind(runner, verb, ReleaseAsync, context => context.Arguments.GetRequiredValue(resources).Contains("connections"));
         return verb;
 
@@ -130,13 +125,9 @@ internal static class QuotasVerb
     private static Option<long?> CreateOption(string resource, string description)
     {
         string name = $"--{resource.Replace('_', '-')}";
-        bool isSize = resource is "stored_bytes" or "publish_rate";
-        return new Option<long?>(name)
-        {
-            Description = description,
-            HelpName = isSize ? "SIZE" : "N",
-            CustomParser = isSize ? QuantityRule.Bytes(name) : NumberRule.Whole(name, 0, int.MaxValue),
-        };
+        return resource is "stored_bytes" or "publish_rate"
+            ? NumberOption.Bytes(name, long.MaxValue, description)
+            : NumberOption.Whole(name, 0, int.MaxValue, description);
     }
 
     private static void Bind(

@@ -48,7 +48,7 @@ internal static class ReceiveVerb
               wiber receive orders --group billing
               wiber receive reports --queue reports --max 1
             """);
-        var topic = new Argument<string>("TOPIC") { Description = "The topic." };
+        Argument<string> topic = verb.AddArgument("TOPIC", "The topic.");
         var from = new Option<FetchStart?>("--from")
         {
             Description = "Where to start: earliest, latest or an offset. An offset requires --partition if the topic has several. With "
@@ -71,7 +71,6 @@ internal static class ReceiveVerb
         Option<string?> consistency = ConsistencyOption.Create();
         var order = new OrderOptions();
         var filters = new FilterOptions();
-        verb.Arguments.Add(topic);
         verb.AddOptions([from, since, max, follow, .. membership.All, atMostOnce]);
         order.AddTo(verb);
         filters.AddTo(verb);

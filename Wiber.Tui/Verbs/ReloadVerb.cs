@@ -23,19 +23,11 @@ internal static class ReloadVerb
               wiber reload
               wiber reload n2
             """);
-        var nodes = new Argument<string[]>("NODE")
-        {
-            Description = "Node IDs in cluster.toml. Default: all nodes.",
-            Arity = ArgumentArity.ZeroOrMore,
-        };
-        verb.Arguments.Add(nodes);
+        Argument<string[]> nodes = SetupVerbs.AddNodes(verb);
         runner.Bind(verb, async context =>
         {
             ClusterConfig config = await context.LoadClusterAsync();
-            string[] ids = context.Arguments.GetValue(nodes) ?? [];
-            IEnumerable<NodeConfig> wanted = ids.Length == 0
-                ? config.Nodes
-                : [.. ids.Select(id => CommandContext.FindNode(config, id))];
+            IReadOnlyList<NodeConfig> wanted = SetupVerbs.FindNodes(config, context.Arguments.GetValue(nodes));
             using WiberClient client = context.Connect(config);
             foreach (NodeConfig node in wanted)
             {

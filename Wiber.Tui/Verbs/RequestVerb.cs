@@ -22,14 +22,10 @@ internal static class RequestVerb
               wiber request prices tea
               wiber request reports '{"year": 2026}' --content-type application/json --within 5m
             """);
-        var topic = new Argument<string>("TOPIC") { Description = "The topic that the responders consume." };
-        var text = new Argument<string>("TEXT") { Description = "The payload of the request." };
-        var within = new Option<long?>("--within")
-        {
-            Description = "How long to wait for the reply, up to 1h. Default: 10s.",
-            HelpName = "TIME",
-            CustomParser = QuantityRule.Time("--within", (long)RequestOptions.TimeoutMax.TotalMilliseconds),
-        };
+        Argument<string> topic = verb.AddArgument("TOPIC", "The topic that the responders consume.");
+        Argument<string> text = verb.AddArgument("TEXT", "The payload of the request.");
+        Option<long?> within = NumberOption.Time(
+            "--within", RequestOptions.TimeoutMax, "How long to wait for the reply, up to 1h. Default: 10s.");
         var key = new Option<string?>("--key", "-k") { Description = "The request's key.", HelpName = "KEY" };
         var contentType = new Option<string?>("--content-type", "-t")
         {
@@ -37,8 +33,6 @@ internal static class RequestVerb
             HelpName = "TYPE",
         };
         Option<Dictionary<string, string>?> headers = HeaderOption.Create("A header to add. Can be repeated.");
-        verb.Arguments.Add(topic);
-        verb.Arguments.Add(text);
         verb.AddOptions(within, key, contentType, headers);
         runner.Bind(verb, async context =>
         {

@@ -31,11 +31,8 @@ internal static class RestartVerb
               wiber restart --rolling
               wiber restart --rolling --with 'ssh {host} sudo wiber service upgrade {id}'
             """);
-        var nodes = new Argument<string[]>("NODE")
-        {
-            Description = "A node ID in cluster.toml, such as n1. With --rolling, any number of IDs.",
-            Arity = ArgumentArity.ZeroOrMore,
-        };
+        Argument<string[]> nodes = verb.AddArgument<string[]>(
+            "NODE", "A node ID in cluster.toml, such as n1. With --rolling, any number of IDs.", ArgumentArity.ZeroOrMore);
         var rolling = new Option<bool>("--rolling") { Description = "Restart one node at a time. Without NODE, restarts all nodes." };
         var command = new Option<string?>("--with")
         {
@@ -49,7 +46,6 @@ internal static class RestartVerb
             HelpName = "SECONDS",
             CustomParser = NumberRule.Seconds("--node-timeout", 1, 86_400),
         };
-        verb.Arguments.Add(nodes);
         verb.AddOptions(rolling, command, patience);
         runner.Bind(verb, async context =>
         {

@@ -10,27 +10,17 @@ internal sealed class RetryArguments
 {
     private const long PauseMsMax = 24 * 60 * 60 * 1_000;
 
-    private readonly Option<long?> _attempts = new("--attempts")
-    {
-        Description = "Dead-letter a message after N failed attempts, 1 to 1000. Default: a queue's policy, otherwise no limit.",
-        HelpName = "N",
-        CustomParser = NumberRule.Whole("--attempts", 1, 1_000),
-    };
+    private readonly Option<long?> _attempts = NumberOption.Whole(
+        "--attempts", 1, 1_000,
+        "Dead-letter a message after N failed attempts, 1 to 1000. Default: a queue's policy, otherwise no limit.");
 
-    private readonly Option<long?> _pause = new("--pause")
-    {
-        Description = "The backoff after the first failed attempt. It doubles after each further attempt. "
-            + "Default: a queue's policy, otherwise 1s.",
-        HelpName = "TIME",
-        CustomParser = QuantityRule.Time("--pause", PauseMsMax),
-    };
+    private readonly Option<long?> _pause = NumberOption.Time(
+        "--pause", PauseMsMax,
+        "The backoff after the first failed attempt. It doubles after each further attempt. "
+            + "Default: a queue's policy, otherwise 1s.");
 
-    private readonly Option<long?> _longestPause = new("--longest-pause")
-    {
-        Description = "The maximum backoff between two attempts. Default: a queue's policy, otherwise 1m.",
-        HelpName = "TIME",
-        CustomParser = QuantityRule.Time("--longest-pause", PauseMsMax),
-    };
+    private readonly Option<long?> _longestPause = NumberOption.Time(
+        "--longest-pause", PauseMsMax, "The maximum backoff between two attempts. Default: a queue's policy, otherwise 1m.");
 
     private readonly Option<string?> _deadTopic = new("--dead-topic")
     {

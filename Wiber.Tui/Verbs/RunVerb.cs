@@ -44,7 +44,7 @@ internal static class RunVerb
               wiber run orders --group audit --json -- sh -c 'cat >> orders.jsonl'
             """);
         verb.DefinesJobs = true;
-        var topic = new Argument<string>("TOPIC") { Description = "The topic to consume." };
+        Argument<string> topic = verb.AddArgument("TOPIC", "The topic to consume.");
         var program = new ProgramArguments();
         var membership = new ConsumerArguments();
         var latest = new Option<bool>("--latest")
@@ -57,7 +57,6 @@ internal static class RunVerb
                 + "so that no prompt or shell can read the payload as commands.",
         };
         var retries = new RetryArguments();
-        verb.Arguments.Add(topic);
         verb.Arguments.Add(program.Program);
         Array.ForEach<Option>(
             [membership.Group, .. membership.OfSession, latest, .. program.All, payloadFile, .. retries.All], verb.Options.Add);

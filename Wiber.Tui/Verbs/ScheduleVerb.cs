@@ -204,10 +204,7 @@ internal static class ScheduleVerb
         PublishAnswer run = await client.RunScheduleAsync(name, context.CancellationToken);
         context.Output.WriteLine(
             context.IsJson ? JsonLine.Of(run) : context.IsForPeople ? run.Id : $"{run.Topic}[{run.Partition}]@{run.Offset}");
-        if (run.OverlapWarning is { } warning)
-        {
-            context.Error.WriteLine($"wiber: warning: {warning}");
-        }
+        context.Warn(run.OverlapWarning);
     }
 
     private static async Task PrintHistoryAsync(CommandContext context, WiberClient client, string name)
@@ -234,9 +231,6 @@ internal static class ScheduleVerb
             context.Print(context.Palette.Wrap([$"next runs in {schedule.TimeZone}: {times}"]));
         }
 
-        if (schedule.Warning is { } warning)
-        {
-            context.Error.WriteLine($"wiber: warning: {warning}");
-        }
+        context.Warn(schedule.Warning);
     }
 }

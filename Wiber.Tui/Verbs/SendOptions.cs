@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Parsing;
 using System.Globalization;
 using Wiber.Client.Api;
 using Wiber.Client.Importing;
@@ -63,12 +62,9 @@ internal sealed class SendOptions
 
     public Option<Dictionary<string, string>?> Headers { get; } = HeaderOption.Create("A header to add. Can be repeated.");
 
-    public Option<long?> Delay { get; } = new("--delay")
-    {
-        Description = "Delay delivery by this long, such as 90s, 10m or 7d, up to 366d. The message is stored immediately.",
-        HelpName = "TIME",
-        CustomParser = QuantityRule.Time("--delay", (long)PlannedDelivery.DelayMax.TotalMilliseconds),
-    };
+    public Option<long?> Delay { get; } = NumberOption.Time(
+        "--delay", PlannedDelivery.DelayMax,
+        "Delay delivery by this long, such as 90s, 10m or 7d, up to 366d. The message is stored immediately.");
 
     public Option<DateTimeOffset?> At { get; } = new("--at")
     {
@@ -87,13 +83,10 @@ internal sealed class SendOptions
         },
     };
 
-    public Option<long?> ExpectedOffset { get; } = new("--expected-offset")
-    {
-        Description = "Store the message only if this is the current offset of its key, or, for -1, if the key has no value. Otherwise, "
-            + "fail with condition_failed. Requires a compacted topic.",
-        HelpName = "N",
-        CustomParser = NumberRule.Whole("--expected-offset", OutgoingMessage.NoValue, long.MaxValue),
-    };
+    public Option<long?> ExpectedOffset { get; } = NumberOption.Whole(
+        "--expected-offset", OutgoingMessage.NoValue, long.MaxValue,
+        "Store the message only if this is the current offset of its key, or, for -1, if the key has no value. Otherwise, "
+            + "fail with condition_failed. Requires a compacted topic.");
 
     public Option<bool> Ndjson { get; } = new("--ndjson")
     {
@@ -102,7 +95,8 @@ internal sealed class SendOptions
             + "--json prints.",
     };
 
-    public Option<int?> Partition { get; } = PartitionOption();
+    public Option<int?> Partition { get; } =
+        NumberOption.Partition("The partition. Default: chosen by key, or round-robin without a key.");
 
     public Option<string?> Acks { get; } = AcksOption.Create(
         "When a message is acknowledged: once it is on disk on a majority of nodes (quorum), on disk on the leader (leader), or received "
@@ -190,15 +184,4 @@ internal sealed class SendOptions
 
     /// <summary>When messages count as sent.</summary>
     public Acks? ReadAcks(ParseResult arguments) => AcksOption.Read(arguments.GetValue(Acks));
-
-    private static Option<int?> PartitionOption()
-    {
-        Func<ArgumentResult, long> parse = NumberRule.Whole("--partition", 0);
-        return new Option<int?>("--partition", "-p")
-        {
-            Description = "The partition. Default: chosen by key, or round-robin without a key.",
-            HelpName = "N",
-            CustomParser = result => (int)Math.Min(parse(result), int.MaxValue),
-        };
-    }
 }

@@ -157,13 +157,9 @@ internal static class ServiceVerb
         Func<CommandContext, ServiceManager, IReadOnlyList<NodeConfig>, Task> run,
         bool prefersInstalled = false)
     {
-        var chosen = new Argument<string[]>("NODE")
-        {
-            Description = "Node IDs in cluster.toml, such as n1.",
-            Arity = ArgumentArity.ZeroOrMore,
-        };
+        Argument<string[]> chosen = verb.AddArgument<string[]>(
+            "NODE", "Node IDs in cluster.toml, such as n1.", ArgumentArity.ZeroOrMore);
         Option<bool> user = CreateUser();
-        verb.Arguments.Add(chosen);
         verb.Options.Add(user);
         runner.Bind(verb, async context =>
         {

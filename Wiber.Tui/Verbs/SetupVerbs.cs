@@ -24,21 +24,17 @@ internal static class SetupVerbs
               wiber setup 10.0.0.1 10.0.0.2 10.0.0.3 --name shop --kafka
             """);
         var defaults = new ClusterSetupOptions();
-        var hosts = new Argument<string[]>("HOST")
-        {
-            Description = "The host names or IP addresses, for the nodes n1, n2 and so on.",
-            Arity = ArgumentArity.OneOrMore,
-        };
+        Argument<string[]> hosts = verb.AddArgument<string[]>(
+            "HOST", "The host names or IP addresses, for the nodes n1, n2 and so on.", ArgumentArity.OneOrMore);
         var name = new Option<string>("--name")
         {
             Description = "The cluster name.",
             HelpName = "NAME",
             DefaultValueFactory = _ => defaults.Name,
         };
-        Option<int?> port = MemberVerbs.PortOption("--port", $"The client port; the peer port is 1000 higher. Default: {defaults.Port}.");
+        Option<int?> port = NumberOption.Port("--port", $"The client port; the peer port is 1000 higher. Default: {defaults.Port}.");
         var kafka = new Option<bool>("--kafka") { Description = "Serve Kafka clients on port 9092 of each host." };
         Option<int> days = CertVerb.DaysOption();
-        verb.Arguments.Add(hosts);
         verb.AddOptions(name, port, kafka, days);
         runner.Bind(verb, context =>
         {
@@ -80,10 +76,9 @@ internal static class SetupVerbs
               wiber bundle
               wiber bundle n2 --host d.example.org
             """);
-        Argument<string[]> nodes = NodesArgument();
+        Argument<string[]> nodes = AddNodes(verb);
         var host = new Option<string?>("--host") { Description = "The new host of the node.", HelpName = "HOST" };
         Option<int> days = CertVerb.DaysOption();
-        verb.Arguments.Add(nodes);
         verb.AddOptions(host, days);
         runner.Bind(verb, async context =>
         {
@@ -122,7 +117,7 @@ internal static class SetupVerbs
               sudo wiber install n1.wiberbundle --service
               wiber install n1.wiberbundle --restore last.wiberbackup --as replacement --keep-tokens admin,shop
             """);
-        var bundle = new Argument<string>("BUNDLE") { Description = "A file from `wiber setup`, `wiber bundle` or `wiber node add`." };
+        Argument<string> bundle = verb.AddArgument("BUNDLE", "A file from `wiber setup`, `wiber bundle` or `wiber node add`.");
         var service = new Option<bool>("--service")
         {
             Description = "Run the node as a system service. Requires root or an elevated terminal.",
@@ -133,7 +128,6 @@ internal static class SetupVerbs
             Description = "Restore a backup before starting. Only for the first node, with an empty data directory.",
             HelpName = "FILE",
         };
-        verb.Arguments.Add(bundle);
         verb.AddOptions(service, user, restore);
         var restoreOptions = new RestoreArguments(verb);
         runner.Bind(verb, async context =>
@@ -157,11 +151,8 @@ internal static class SetupVerbs
         return verb;
     }
 
-    public static Argument<string[]> NodesArgument() => new("NODE")
-    {
-        Description = "Node IDs in cluster.toml. Default: all nodes.",
-        Arity = ArgumentArity.ZeroOrMore,
-    };
+    public static Argument<string[]> AddNodes(Verb verb) =>
+        verb.AddArgument<string[]>("NODE", "Node IDs in cluster.toml. Default: all nodes.", ArgumentArity.ZeroOrMore);
 
     /// <summary>The nodes with these IDs, or all nodes if there are no IDs.</summary>
     public static IReadOnlyList<NodeConfig> FindNodes(ClusterConfig config, string[]? ids) =>

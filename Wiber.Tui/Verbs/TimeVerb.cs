@@ -53,8 +53,7 @@ internal static class TimeVerb
             messages keep their offsets, order and timestamps. The command requires the admin role.
             With --json: {"rewoundUs"}.
             """);
-        var yes = new Option<bool>("--yes", "-y") { Description = "Do not ask for confirmation." };
-        verb.Options.Add(yes);
+        Option<bool> yes = Confirmation.AddOption(verb);
         runner.Bind(verb, async context =>
         {
             using WiberClient client = await context.ConnectAsync();

@@ -46,7 +46,7 @@ internal static class TokenVerb
               export WIBER_TOKEN=$(wiber token create me --role admin)
               wiber token create shop --role write --topic 'shop.*' --group 'shop.*' --expires-in 90d
             """);
-        Argument<string> name = NameArgument("The token name, which identifies it in the token list and in logs.");
+        Argument<string> name = verb.AddArgument("NAME", "The token name, which identifies it in the token list and in logs.");
         var role = new Option<ApiRole>("--role")
         {
             Description = "The role: monitor (no messages), read, write (publish, and consume in groups) or admin (everything).",
@@ -66,7 +66,6 @@ internal static class TokenVerb
                 "Save the token in a new file that only you can read, as --token-file requires. Only --json then prints it.",
             HelpName = "FILE",
         };
-        verb.Arguments.Add(name);
         Array.ForEach<Option>([role, topics, groups, transactions, lifetime, inFile, outFile], verb.Options.Add);
         Bind(runner, verb, async (context, tokens) =>
         {
@@ -139,20 +138,16 @@ internal static class TokenVerb
               wiber token rotate shop --grace 7d --out-file shop.token
               wiber token rotate shop --grace 0
             """);
-        Argument<string> name = NameArgument("The token name.");
-        var grace = new Option<long?>("--grace")
-        {
-            Description = "Keep earlier secrets valid for at most this time, such as 30m or 7d. Use 0 for a leaked secret. Default: 24h.",
-            HelpName = "TIME",
-            CustomParser = QuantityRule.Time("--grace", TokenRotation.GraceMsMax),
-        };
+        Argument<string> name = verb.AddArgument("NAME", "The token name.");
+        Option<long?> grace = NumberOption.Time(
+            "--grace", TokenRotation.GraceMsMax,
+            "Keep earlier secrets valid for at most this time, such as 30m or 7d. Use 0 for a leaked secret. Default: 24h.");
         Option<long?> lifetime = LifetimeOption("its current expiry");
         var outFile = new Option<string?>("--out-file")
         {
             Description = "Save the secret in a new file, or replace the old one in its file. Only --json then prints it.",
             HelpName = "FILE",
         };
-        verb.Arguments.Add(name);
         Array.ForEach<Option>([grace, lifetime, outFile], verb.Options.Add);
         Bind(runner, verb, async (context, tokens) =>
         {
@@ -193,8 +188,7 @@ internal static class TokenVerb
             Examples:
               wiber token revoke sensors
             """);
-        Argument<string> name = NameArgument("The token name.");
-        verb.Arguments.Add(name);
+        Argument<string> name = verb.AddArgument("NAME", "The token name.");
         Bind(runner, verb, async (context, tokens) =>
         {
             TokenChange change = await tokens.RevokeAsync(context.Arguments.GetRequiredValue(name), context.CancellationToken);
@@ -251,14 +245,8 @@ internal static class TokenVerb
         + (token.PreviousExpiresAt is { } end ? $"  old secret valid until {end:u}" : "")
         + (token.Rules is { } rules ? $"  {(rules.Count == 0 ? "no rights" : string.Join(' ', rules))}" : "");
 
-    private static Option<long?> LifetimeOption(string byDefault) => new("--expires-in")
-    {
-        Description = $"Let the token expire after this time, such as 12h or 90d. Default: {byDefault}.",
-        HelpName = "TIME",
-        CustomParser = QuantityRule.Time("--expires-in", LifetimeMsMax),
-    };
-
-    private static Argument<string> NameArgument(string description) => new("NAME") { Description = description };
+    private static Option<long?> LifetimeOption(string byDefault) => NumberOption.Time(
+        "--expires-in", LifetimeMsMax, $"Let the token expire after this time, such as 12h or 90d. Default: {byDefault}.");
 
     private static Option<string[]> PatternOption(string name, string description) =>
         new(name) { Description = description, HelpName = "PATTERN", Arity = ArgumentArity.OneOrMore };

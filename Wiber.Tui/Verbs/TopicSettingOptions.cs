@@ -11,29 +11,20 @@ internal sealed class TopicSettingOptions
     private readonly Option<long?> _partitions = Number(
         "--partitions", "The number of partitions, 1 to 256. Messages are distributed by key.", min: 1);
 
-    private readonly Option<long?> _age = Quantity(
-        "--retention-age",
-        "TIME",
-            "Delete messages older than this, such as 90s, 12h or 7d. 0 means no limit.",
-            QuantityRule.Time("--retention-age"));
+    private readonly Option<long?> _age = NumberOption.Time(
+        "--retention-age", long.MaxValue, "Delete messages older than this, such as 90s, 12h or 7d. 0 means no limit.");
 
-    private readonly Option<long?> _bytes = Quantity(
-        "--retention-bytes",
-        "SIZE",
-        "Delete the oldest messages of a partition once the newer ones reach this size, such as 512M or 10G. 0 means no limit.",
-        QuantityRule.Bytes("--retention-bytes"));
+    private readonly Option<long?> _bytes = NumberOption.Bytes(
+        "--retention-bytes", long.MaxValue,
+        "Delete the oldest messages of a partition once the newer ones reach this size, such as 512M or 10G. 0 means no limit.");
 
     private readonly Option<long?> _messages = Number(
         "--retention-messages", "Keep the last N messages of each partition. 0 means no limit.", min: 0);
 
-    private readonly Option<long?> _messageBytesMax = Quantity(
-        "--max-message-bytes", "SIZE", "The maximum payload size, up to 1M.", QuantityRule.Bytes("--max-message-bytes"));
+    private readonly Option<long?> _messageBytesMax = NumberOption.Bytes(
+        "--max-message-bytes", long.MaxValue, "The maximum payload size, up to 1M.");
 
-    private readonly Option<string?> _acks = new("--acks")
-    {
-        Description = "The acknowledgement level for publishes that do not specify one.",
-        HelpName = "quorum|leader|none",
-    };
+    private readonly Option<string?> _acks = AcksOption.Create("The acknowledgement level for publishes that do not specify one.");
 
     private readonly Option<bool?> _compact = new("--compact")
     {
@@ -47,17 +38,11 @@ internal sealed class TopicSettingOptions
             + "finished messages. --delete-finished false disables this.",
     };
 
-    private readonly Option<long?> _tombstoneRetention = Quantity(
-        "--tombstone-retention",
-        "TIME",
-        "In a compacted topic, keep tombstones for at least this long. Default: 1d.",
-        QuantityRule.Time("--tombstone-retention"));
+    private readonly Option<long?> _tombstoneRetention = NumberOption.Time(
+        "--tombstone-retention", long.MaxValue, "In a compacted topic, keep tombstones for at least this long. Default: 1d.");
 
-    private readonly Option<long?> _compactionLag = Quantity(
-        "--compaction-lag",
-        "TIME",
-        "In a compacted topic, keep every message for at least this long. Default: 0.",
-        QuantityRule.Time("--compaction-lag"));
+    private readonly Option<long?> _compactionLag = NumberOption.Time(
+        "--compaction-lag", long.MaxValue, "In a compacted topic, keep every message for at least this long. Default: 0.");
 
     private readonly Option<string?> _keyHash = new("--key-hash")
     {
@@ -66,11 +51,7 @@ internal sealed class TopicSettingOptions
         HelpName = "crc32c|murmur2|crc32",
     };
 
-    public TopicSettingOptions()
-    {
-        _acks.AcceptOnlyFromAmong("quorum", "leader", "none");
-        _keyHash.AcceptOnlyFromAmong("crc32c", "murmur2", "crc32");
-    }
+    public TopicSettingOptions() => _keyHash.AcceptOnlyFromAmong("crc32c", "murmur2", "crc32");
 
     public void AddTo(Command command) => command.AddOptions(
         _partitions, _age, _bytes, _messages, _messageBytesMax, _acks, _compact, _tombstoneRetention, _compactionLag,
@@ -106,8 +87,4 @@ internal sealed class TopicSettingOptions
             CustomParser = result => Math.Min(parse(result), int.MaxValue),
         };
     }
-
-    private static Option<long?> Quantity(
-        string name, string helpName, string description, Func<ArgumentResult, long?> parse) =>
-        new(name) { Description = description, HelpName = helpName, CustomParser = result => parse(result) };
 }

@@ -40,10 +40,8 @@ internal static class TransactionsVerb
             Examples:
               wiber transactions abort billing-1
             """);
-        var id = new Argument<string>("ID") { Description = "The producer's transactional id." };
-        var yes = new Option<bool>("--yes", "-y") { Description = "Do not ask for confirmation." };
-        verb.Arguments.Add(id);
-        verb.Options.Add(yes);
+        Argument<string> id = verb.AddArgument("ID", "The producer's transactional id.");
+        Option<bool> yes = Confirmation.AddOption(verb);
         runner.Bind(verb, async context =>
         {
             string chosen = context.Arguments.GetRequiredValue(id);
