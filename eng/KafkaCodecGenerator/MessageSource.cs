@@ -49,6 +49,7 @@ internal sealed class MessageSource
         Line($"public const short ApiKey = {schema.ApiKey};");
         Line($"public const short VersionMin = {schema.Versions.Min};");
         Line($"public const short VersionMax = {schema.Versions.Max};");
+        Line($"static short IKafkaMessage<{schema.Name}>.ApiKey => ApiKey;");
         Line();
         Members(schema.Name, schema.Fields, "KafkaFormatException.ThrowUnlessBetween(version, VersionMin, VersionMax);");
         foreach (KeyValuePair<string, List<SchemaField>> part in schema.Structs)

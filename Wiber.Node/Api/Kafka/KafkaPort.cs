@@ -37,18 +37,15 @@ internal sealed class KafkaPort : IAsyncDisposable
         services.Create<AclHandler>().AddTo(router);
 
         // Version 12 and below have topics by their names. Where ids would only add work, the versions end there.
-        router.Add<MetadataRequest, MetadataResponse>(
-            MetadataRequest.ApiKey, (0, 12), ClientAction.DescribeCluster, _metadata.AnswerAsync);
+        router.Add<MetadataRequest, MetadataResponse>((0, 12), ClientAction.DescribeCluster, _metadata.AnswerAsync);
         router.Add(services.Create<ProduceAnswer>(cluster).Api);
-        router.Add<FetchRequest, FetchResponse>(
-            FetchRequest.ApiKey, (4, 16), ClientAction.ReadTopic, services.Create<FetchAnswer>(cluster).AnswerAsync);
+        router.Add<FetchRequest, FetchResponse>((4, 16), ClientAction.ReadTopic, services.Create<FetchAnswer>(cluster).AnswerAsync);
         var offsets = services.Create<OffsetsAnswer>(cluster);
-        router.Add<ListOffsetsRequest, ListOffsetsResponse>(
-            ListOffsetsRequest.ApiKey, (1, 7), ClientAction.DescribeTopic, offsets.AnswerAsync);
+        router.Add<ListOffsetsRequest, ListOffsetsResponse>((1, 7), ClientAction.DescribeTopic, offsets.AnswerAsync);
         var configs = services.Create<ConfigsAnswer>(cluster);
         AddTools(router, offsets, configs);
         router.Add<DescribeLogDirsRequest, DescribeLogDirsResponse>(
-            DescribeLogDirsRequest.ApiKey, (1, 4), ClientAction.DescribeCluster, services.Create<LogDirsHandler>().DescribeAsync);
+            (1, 4), ClientAction.DescribeCluster, services.Create<LogDirsHandler>().DescribeAsync);
         AddTopics(router, services.Create<TopicsAnswer>(cluster));
         AddMembership(router, new MembershipAnswer(_coordinator, config.Limits));
         var groupOffsets = services.Create<GroupOffsetsAnswer>(_coordinator);
@@ -85,28 +82,20 @@ internal sealed class KafkaPort : IAsyncDisposable
 
     private void AddTools(KafkaRouter router, OffsetsAnswer offsets, ConfigsAnswer configs)
     {
-        router.Add<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse>(
-            OffsetForLeaderEpochRequest.ApiKey, (2, 4), ClientAction.DescribeTopic, offsets.FindEndsAsync);
-        router.Add<DescribeClusterRequest, DescribeClusterResponse>(
-            DescribeClusterRequest.ApiKey, (0, 1), ClientAction.DescribeCluster, _metadata.DescribeAsync);
-        router.Add<DescribeConfigsRequest, DescribeConfigsResponse>(
-            DescribeConfigsRequest.ApiKey, (1, 4), ClientAction.DescribeSettings, configs.DescribeAsync);
-        router.Add<AlterConfigsRequest, AlterConfigsResponse>(
-            AlterConfigsRequest.ApiKey, (0, 2), ClientAction.ConfigureTopic, configs.ReplaceAsync);
+        router.Add<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse>((2, 4), ClientAction.DescribeTopic, offsets.FindEndsAsync);
+        router.Add<DescribeClusterRequest, DescribeClusterResponse>((0, 1), ClientAction.DescribeCluster, _metadata.DescribeAsync);
+        router.Add<DescribeConfigsRequest, DescribeConfigsResponse>((1, 4), ClientAction.DescribeSettings, configs.DescribeAsync);
+        router.Add<AlterConfigsRequest, AlterConfigsResponse>((0, 2), ClientAction.ConfigureTopic, configs.ReplaceAsync);
         router.Add<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(
-            IncrementalAlterConfigsRequest.ApiKey, (0, 1), ClientAction.ConfigureTopic, configs.ChangeAsync);
+            (0, 1), ClientAction.ConfigureTopic, configs.ChangeAsync);
     }
 
     private static void AddTopics(KafkaRouter router, TopicsAnswer topics)
     {
-        router.Add<CreateTopicsRequest, CreateTopicsResponse>(
-            CreateTopicsRequest.ApiKey, (2, 7), ClientAction.CreateTopic, topics.CreateAsync);
-        router.Add<DeleteTopicsRequest, DeleteTopicsResponse>(
-            DeleteTopicsRequest.ApiKey, (1, 6), ClientAction.ManageTopic, topics.DeleteAsync);
-        router.Add<CreatePartitionsRequest, CreatePartitionsResponse>(
-            CreatePartitionsRequest.ApiKey, (0, 3), ClientAction.GrowTopic, topics.GrowAsync);
-        router.Add<DeleteRecordsRequest, DeleteRecordsResponse>(
-            DeleteRecordsRequest.ApiKey, (0, 2), ClientAction.ManageTopic, topics.DeleteRecordsAsync);
+        router.Add<CreateTopicsRequest, CreateTopicsResponse>((2, 7), ClientAction.CreateTopic, topics.CreateAsync);
+        router.Add<DeleteTopicsRequest, DeleteTopicsResponse>((1, 6), ClientAction.ManageTopic, topics.DeleteAsync);
+        router.Add<CreatePartitionsRequest, CreatePartitionsResponse>((0, 3), ClientAction.GrowTopic, topics.GrowAsync);
+        router.Add<DeleteRecordsRequest, DeleteRecordsResponse>((0, 2), ClientAction.ManageTopic, topics.DeleteRecordsAsync);
     }
 
     private void AddTransactions(KafkaRouter router, IServiceProvider services, KafkaCluster cluster, GroupOffsetsAnswer offsets)
@@ -114,53 +103,40 @@ internal sealed class KafkaPort : IAsyncDisposable
         var handler = services.Create<TransactionHandler>(_coordinator, offsets);
         var tools = services.Create<TransactionTools>(cluster, _coordinator);
         router.Add<InitProducerIdRequest, InitProducerIdResponse>(
-            InitProducerIdRequest.ApiKey, (0, 5), ClientAction.Publish, services.Create<ProducerAnswer>(handler).AnswerAsync);
-        router.Add<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>(
-            AddPartitionsToTxnRequest.ApiKey, (0, 3), ClientAction.Transact, handler.AddPartitionsAsync);
-        router.Add<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>(
-            AddOffsetsToTxnRequest.ApiKey, (0, 4), ClientAction.Transact, handler.AddOffsetsAsync);
-        router.Add<EndTxnRequest, EndTxnResponse>(EndTxnRequest.ApiKey, (0, 5), ClientAction.Transact, handler.EndAsync);
-        router.Add<TxnOffsetCommitRequest, TxnOffsetCommitResponse>(
-            TxnOffsetCommitRequest.ApiKey, (0, 5), ClientAction.Consume, handler.CommitOffsetsAsync);
-        router.Add<DescribeProducersRequest, DescribeProducersResponse>(
-            DescribeProducersRequest.ApiKey, (0, 0), ClientAction.ReadTopic, tools.DescribeProducersAsync);
+            (0, 5), ClientAction.Publish, services.Create<ProducerAnswer>(handler).AnswerAsync);
+        router.Add<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>((0, 3), ClientAction.Transact, handler.AddPartitionsAsync);
+        router.Add<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>((0, 4), ClientAction.Transact, handler.AddOffsetsAsync);
+        router.Add<EndTxnRequest, EndTxnResponse>((0, 5), ClientAction.Transact, handler.EndAsync);
+        router.Add<TxnOffsetCommitRequest, TxnOffsetCommitResponse>((0, 5), ClientAction.Consume, handler.CommitOffsetsAsync);
+        router.Add<DescribeProducersRequest, DescribeProducersResponse>((0, 0), ClientAction.ReadTopic, tools.DescribeProducersAsync);
         router.Add<DescribeTransactionsRequest, DescribeTransactionsResponse>(
-            DescribeTransactionsRequest.ApiKey, (0, 0), ClientAction.DescribeTransaction, tools.DescribeAsync);
-        router.Add<ListTransactionsRequest, ListTransactionsResponse>(
-            ListTransactionsRequest.ApiKey, (0, 1), ClientAction.DescribeCluster, tools.ListAsync);
+            (0, 0), ClientAction.DescribeTransaction, tools.DescribeAsync);
+        router.Add<ListTransactionsRequest, ListTransactionsResponse>((0, 1), ClientAction.DescribeCluster, tools.ListAsync);
     }
 
     private static void AddConsumerProtocol(KafkaRouter router, ConsumerHeartbeatHandler heartbeats, ConsumerDescribeHandler descriptions)
     {
-        router.Add<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>(
-            ConsumerGroupHeartbeatRequest.ApiKey, (0, 1), ClientAction.Consume, heartbeats.HandleAsync);
+        router.Add<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>((0, 1), ClientAction.Consume, heartbeats.HandleAsync);
         router.Add<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>(
-            ConsumerGroupDescribeRequest.ApiKey, (0, 1), ClientAction.DescribeGroup, descriptions.HandleAsync);
+            (0, 1), ClientAction.DescribeGroup, descriptions.HandleAsync);
     }
 
     private static void AddMembership(KafkaRouter router, MembershipAnswer members)
     {
-        router.Add<JoinGroupRequest, JoinGroupResponse>(JoinGroupRequest.ApiKey, (0, 9), ClientAction.Consume, members.JoinAsync);
-        router.Add<SyncGroupRequest, SyncGroupResponse>(SyncGroupRequest.ApiKey, (0, 5), ClientAction.Consume, members.SyncAsync);
-        router.Add<HeartbeatRequest, HeartbeatResponse>(HeartbeatRequest.ApiKey, (0, 4), ClientAction.Consume, members.BeatAsync);
-        router.Add<LeaveGroupRequest, LeaveGroupResponse>(LeaveGroupRequest.ApiKey, (0, 5), ClientAction.Consume, members.LeaveAsync);
+        router.Add<JoinGroupRequest, JoinGroupResponse>((0, 9), ClientAction.Consume, members.JoinAsync);
+        router.Add<SyncGroupRequest, SyncGroupResponse>((0, 5), ClientAction.Consume, members.SyncAsync);
+        router.Add<HeartbeatRequest, HeartbeatResponse>((0, 4), ClientAction.Consume, members.BeatAsync);
+        router.Add<LeaveGroupRequest, LeaveGroupResponse>((0, 5), ClientAction.Consume, members.LeaveAsync);
     }
 
     private static void AddGroups(KafkaRouter router, GroupOffsetsAnswer offsets, GroupsAnswer groups)
     {
-        router.Add<OffsetCommitRequest, OffsetCommitResponse>(
-            OffsetCommitRequest.ApiKey, (2, 9), ClientAction.Consume, offsets.CommitAsync);
-        router.Add<OffsetFetchRequest, OffsetFetchResponse>(
-            OffsetFetchRequest.ApiKey, (1, 9), ClientAction.DescribeGroup, offsets.FetchAsync);
-        router.Add<OffsetDeleteRequest, OffsetDeleteResponse>(
-            OffsetDeleteRequest.ApiKey, (0, 0), ClientAction.ManageGroup, offsets.DeleteAsync);
-        router.Add<FindCoordinatorRequest, FindCoordinatorResponse>(
-            FindCoordinatorRequest.ApiKey, (0, 4), ClientAction.DescribeGroup, groups.FindCoordinatorAsync);
-        router.Add<ListGroupsRequest, ListGroupsResponse>(
-            ListGroupsRequest.ApiKey, (0, 5), ClientAction.DescribeCluster, groups.ListAsync);
-        router.Add<DescribeGroupsRequest, DescribeGroupsResponse>(
-            DescribeGroupsRequest.ApiKey, (0, 5), ClientAction.DescribeGroup, groups.DescribeAsync);
-        router.Add<DeleteGroupsRequest, DeleteGroupsResponse>(
-            DeleteGroupsRequest.ApiKey, (0, 2), ClientAction.ManageGroup, groups.DeleteAsync);
+        router.Add<OffsetCommitRequest, OffsetCommitResponse>((2, 9), ClientAction.Consume, offsets.CommitAsync);
+        router.Add<OffsetFetchRequest, OffsetFetchResponse>((1, 9), ClientAction.DescribeGroup, offsets.FetchAsync);
+        router.Add<OffsetDeleteRequest, OffsetDeleteResponse>((0, 0), ClientAction.ManageGroup, offsets.DeleteAsync);
+        router.Add<FindCoordinatorRequest, FindCoordinatorResponse>((0, 4), ClientAction.DescribeGroup, groups.FindCoordinatorAsync);
+        router.Add<ListGroupsRequest, ListGroupsResponse>((0, 5), ClientAction.DescribeCluster, groups.ListAsync);
+        router.Add<DescribeGroupsRequest, DescribeGroupsResponse>((0, 5), ClientAction.DescribeGroup, groups.DescribeAsync);
+        router.Add<DeleteGroupsRequest, DeleteGroupsResponse>((0, 2), ClientAction.ManageGroup, groups.DeleteAsync);
     }
 }

@@ -18,14 +18,14 @@ internal static class KafkaRejection
         const short TopicDenied = (short)KafkaError.TopicAuthorizationFailed;
         var router = new KafkaRouter(forwarder);
         router.Add(port.Find(ApiVersionsRequest.ApiKey)!);
-        Add<SaslHandshakeRequest, SaslHandshakeResponse>(SaslHandshakeRequest.ApiKey, request => new() { Mechanisms = [request.Mechanism] });
+        Add<SaslHandshakeRequest, SaslHandshakeResponse>(request => new() { Mechanisms = [request.Mechanism] });
         Add<SaslAuthenticateRequest, SaslAuthenticateResponse>(
-            SaslAuthenticateRequest.ApiKey, _ => new() { ErrorCode = (short)KafkaError.SaslAuthenticationFailed, ErrorMessage = reason });
+            _ => new() { ErrorCode = (short)KafkaError.SaslAuthenticationFailed, ErrorMessage = reason });
         Add<DescribeClusterRequest, DescribeClusterResponse>(
-            DescribeClusterRequest.ApiKey, _ => new() { ErrorCode = (short)KafkaError.ClusterAuthorizationFailed, ErrorMessage = reason });
+            _ => new() { ErrorCode = (short)KafkaError.ClusterAuthorizationFailed, ErrorMessage = reason });
 
         // Metadata has no error message. An empty list would claim that there are no topics, so it has the reason as a name.
-        Add<MetadataRequest, MetadataResponse>(MetadataRequest.ApiKey, request => new()
+        Add<MetadataRequest, MetadataResponse>(request => new()
         {
             Brokers = [new() { NodeId = self.NodeId, Host = self.Host, Port = self.Port }],
             ControllerId = self.NodeId,
@@ -36,7 +36,7 @@ internal static class KafkaRejection
                     ErrorCode = TopicDenied, Name = asked.Name, TopicId = asked.TopicId,
                 })],
         });
-        Add<FindCoordinatorRequest, FindCoordinatorResponse>(FindCoordinatorRequest.ApiKey, request =>
+        Add<FindCoordinatorRequest, FindCoordinatorResponse>(request =>
         {
             short denied = (short)(request.KeyType == 0 ? KafkaError.GroupAuthorizationFailed : KafkaError.TransactionalIdAuthorizationFailed);
             return request.CoordinatorKeys.Count == 0 ? new() { ErrorCode = denied, ErrorMessage = reason } : new()
@@ -49,12 +49,12 @@ internal static class KafkaRejection
         });
         return router;
 
-        void Add<TRequest, TResponse>(short key, Func<TRequest, TResponse> respond)
+        void Add<TRequest, TResponse>(Func<TRequest, TResponse> respond)
             where TRequest : IKafkaMessage<TRequest>
             where TResponse : IKafkaMessage<TResponse>
         {
-            KafkaApi api = port.Find(key)!;
-            router.Add<TRequest, TResponse>(key, (api.VersionMin, api.VersionMax), ClientAction.Handshake, (request, _) => new(respond(request)));
+            KafkaApi api = port.Find(TRequest.ApiKey)!;
+            router.Add<TRequest, TResponse>((api.VersionMin, api.VersionMax), ClientAction.Handshake, (request, _) => new(respond(request)));
         }
     }
 }

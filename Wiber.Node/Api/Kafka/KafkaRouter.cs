@@ -49,18 +49,17 @@ internal sealed class KafkaRouter(AdminForwarder forwarder)
     public void Add(KafkaApi api) => _apis.Add(api.Key, api);
 
     /// <summary>Adds a kind of request that is answered before the next one is taken.</summary>
-    /// <param name="key">Its number in the protocol.</param>
     /// <param name="versions">The lowest and the highest version that clients are told.</param>
     /// <param name="action">See <see cref="KafkaApi.Action"/>.</param>
     /// <param name="answer">Answers it.</param>
     public void Add<TRequest, TResponse>(
-        short key,
         (short Min, short Max) versions,
         ClientAction action,
         Func<TRequest, KafkaCall, ValueTask<TResponse>> answer)
         where TRequest : IKafkaMessage<TRequest>
         where TResponse : IKafkaMessage<TResponse>
     {
+        short key = TRequest.ApiKey;
         Add(new KafkaApi(key, versions.Min, versions.Max, action, Handle));
 
         ValueTask<Task<KafkaAnswer?>> Handle(ref KafkaReader body, KafkaCall call) =>

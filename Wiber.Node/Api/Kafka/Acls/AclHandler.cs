@@ -14,12 +14,9 @@ internal sealed class AclHandler(NodeSecurity security, TokenChanges tokenChange
 
     public void AddTo(KafkaRouter router)
     {
-        router.Add<DescribeAclsRequest, DescribeAclsResponse>(
-            DescribeAclsRequest.ApiKey, (1, 3), ClientAction.DescribeRules, DescribeAsync);
-        router.Add<CreateAclsRequest, CreateAclsResponse>(
-            CreateAclsRequest.ApiKey, (1, 3), ClientAction.ManageCluster, CreateAsync);
-        router.Add<DeleteAclsRequest, DeleteAclsResponse>(
-            DeleteAclsRequest.ApiKey, (1, 3), ClientAction.ManageCluster, DeleteAsync);
+        router.Add<DescribeAclsRequest, DescribeAclsResponse>((1, 3), ClientAction.DescribeRules, DescribeAsync);
+        router.Add<CreateAclsRequest, CreateAclsResponse>((1, 3), ClientAction.ManageCluster, CreateAsync);
+        router.Add<DeleteAclsRequest, DeleteAclsResponse>((1, 3), ClientAction.ManageCluster, DeleteAsync);
     }
 
     private static Outcome Try(KafkaCall call, Action step)

@@ -39,6 +39,9 @@ internal readonly record struct KafkaRequestHeader(short ApiKey, short ApiVersio
 internal interface IKafkaMessage<TSelf>
     where TSelf : IKafkaMessage<TSelf>
 {
+    /// <summary>The number of its API in the protocol.</summary>
+    public static abstract short ApiKey { get; }
+
     /// <exception cref="KafkaFormatException">It is damaged, or of a version that is not known.</exception>
     public static abstract TSelf Read(ref KafkaReader reader, short version);
 

@@ -35,15 +35,9 @@ internal sealed class SaslLogin(Authenticator? tokens, SessionAccess access, Aud
     public static void AddTo(KafkaRouter router)
     {
         router.Add<SaslHandshakeRequest, SaslHandshakeResponse>(
-            SaslHandshakeRequest.ApiKey,
-            (0, 1),
-            ClientAction.Handshake,
-            (request, call) => new(call.Login!.Begin(request, call)));
+            (0, 1), ClientAction.Handshake, (request, call) => new(call.Login!.Begin(request, call)));
         router.Add<SaslAuthenticateRequest, SaslAuthenticateResponse>(
-            SaslAuthenticateRequest.ApiKey,
-            (0, 2),
-            ClientAction.Handshake,
-            (request, call) => call.Login!.AuthenticateAsync(request.AuthBytes, call.Ended));
+            (0, 2), ClientAction.Handshake, (request, call) => call.Login!.AuthenticateAsync(request.AuthBytes, call.Ended));
     }
 
     /// <summary>Processes one message of the mechanism.</summary>

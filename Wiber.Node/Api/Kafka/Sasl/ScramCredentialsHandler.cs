@@ -18,9 +18,8 @@ internal sealed class ScramCredentialsHandler(TokenChanges tokens, bool hasToken
     public void AddTo(KafkaRouter router)
     {
         router.Add<DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse>(
-            DescribeUserScramCredentialsRequest.ApiKey, (0, 0), ClientAction.ManageCluster, DescribeAsync);
-        router.Add<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>(
-            AlterUserScramCredentialsRequest.ApiKey, (0, 0), ClientAction.ManageCluster, AlterAsync);
+            (0, 0), ClientAction.ManageCluster, DescribeAsync);
+        router.Add<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>((0, 0), ClientAction.ManageCluster, AlterAsync);
     }
 
     private static DescribeResult Describe(string user, int count, ILookup<string, ScramCredential> credentials, KafkaCall call)
