@@ -364,7 +364,7 @@ internal static class PayloadForm
 
     /// <summary>Whether a payload is what its content type says: text, one JSON value, or for other types any bytes.</summary>
     internal static bool Fits(string? contentType, ReadOnlySpan<byte> payload) =>
-        IsText(contentType) ? Utf8.IsValid(payload) : !IsJson(contentType) || (Utf8.IsValid(payload) && IsValue(payload));
+        IsText(contentType) ? Utf8.IsValid(payload) : !IsJson(contentType) || IsJsonValue(payload);
 
     /// <summary>
     /// Determines whether the payload is embedded as a JSON value: <c>application/json</c> or a type that ends with
@@ -393,9 +393,10 @@ internal static class PayloadForm
         return !IsJson(mediaType) && (mediaType.IsEmpty || mediaType.StartsWith("text/", StringComparison.OrdinalIgnoreCase));
     }
 
-    private static bool IsValue(ReadOnlySpan<byte> payload)
+    /// <summary>Determines whether the payload is one JSON value in UTF-8.</summary>
+    public static bool IsJsonValue(ReadOnlySpan<byte> payload)
     {
-        var json = new Utf8JsonReader(payload);
+        var json = new Utf8JsonReader(payload, new JsonReaderOptions { MaxDepth = JsonDepthMax });
         try
         {
             while (json.Read())
@@ -403,7 +404,7 @@ internal static class PayloadForm
                 // Only whether it can be read to its end matters.
             }
 
-            return json.BytesConsumed > 0;
+            return json.BytesConsumed > 0 && Utf8.IsValid(payload);
         }
         catch (JsonException)
         {

@@ -169,6 +169,16 @@ public record TopicSettings
 /// <summary>Specifies a topic to create.</summary>
 public sealed record NewTopic : TopicSettings
 {
+    /// <summary>Initializes a new instance without settings.</summary>
+    public NewTopic()
+    {
+    }
+
+    internal NewTopic(TopicSettings settings)
+        : base(settings)
+    {
+    }
+
     /// <summary>Gets the topic name: 1 to 249 characters from <c>A-Z a-z 0-9 . _ : -</c>.</summary>
     public required string Topic { get; init; }
 }

@@ -37,6 +37,15 @@ internal static class SharedFile
     /// <exception cref="UnauthorizedAccessException">The caller lacks permission to delete the directory.</exception>
     public static void DeleteFolder(string path) => Try(() => Directory.Delete(path, recursive: true));
 
+    /// <summary>Deletes a directory recursively if it exists.</summary>
+    public static void DeleteFolderIfExists(string path)
+    {
+        if (Directory.Exists(path))
+        {
+            DeleteFolder(path);
+        }
+    }
+
     /// <summary>Opens a file for reading without preventing other processes from writing, renaming or deleting it.</summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">The caller lacks permission to read the file.</exception>

@@ -52,7 +52,7 @@ internal static class PayloadJson
     {
         Span<char> chars = stackalloc char[MessageBatchLimits.ContentTypeBytesMax];
         ReadOnlySpan<char> contentType = chars[..System.Text.Encoding.UTF8.GetChars(message.ContentType, chars)];
-        return PayloadForm.IsJson(contentType) && IsJson(message.Payload) ? PayloadShape.Json
+        return PayloadForm.IsJson(contentType) && PayloadForm.IsJsonValue(message.Payload) ? PayloadShape.Json
             : PayloadForm.IsText(contentType) && Utf8.IsValid(message.Payload) ? PayloadShape.Text
             : PayloadShape.Bytes;
     }
@@ -97,24 +97,6 @@ internal static class PayloadJson
     }
 
     private static bool HasLines(ReadOnlySpan<byte> payload) => payload.IndexOfAny((byte)'\n', (byte)'\r') >= 0;
-
-    private static bool IsJson(ReadOnlySpan<byte> payload)
-    {
-        var json = new Utf8JsonReader(payload, new JsonReaderOptions { MaxDepth = PayloadForm.JsonDepthMax });
-        try
-        {
-            while (json.Read())
-            {
-                // Only whether it can be read to its end matters.
-            }
-
-            return !payload.IsEmpty && Utf8.IsValid(payload);
-        }
-        catch (JsonException)
-        {
-            return false;
-        }
-    }
 }
 
 /// <summary>How a payload stands in JSON.</summary>

@@ -193,21 +193,7 @@ public sealed class NewWiberTopicCommand : TopicSettingsCommand
             {
                 if (ShouldProcess($"topic {name}", "Create"))
                 {
-                    var topic = new NewTopic
-                    {
-                        Topic = name,
-                        Partitions = settings.Partitions,
-                        RetentionMs = settings.RetentionMs,
-                        RetentionBytes = settings.RetentionBytes,
-                        RetentionMessages = settings.RetentionMessages,
-                        MessageBytesMax = settings.MessageBytesMax,
-                        Acks = settings.Acks,
-                        CleanupPolicy = settings.CleanupPolicy,
-                        TombstoneRetentionMs = settings.TombstoneRetentionMs,
-                        CompactionLagMs = settings.CompactionLagMs,
-                        KeyHash = settings.KeyHash,
-                        DeleteFinished = settings.DeleteFinished,
-                    };
+                    var topic = new NewTopic(settings) { Topic = name };
                     TopicDescription made = Await(token => connection.Client.CreateTopicAsync(topic, token));
                     WriteObject(new WiberTopic(made, connection.ConfigOrAddresses));
                 }

@@ -84,22 +84,7 @@ internal static class TopicsVerb
         TopicSettingOptions options = AddSettings(verb);
         runner.Bind(verb, async context =>
         {
-            TopicSettings settings = options.Read(context.Arguments);
-            var wanted = new NewTopic
-            {
-                Topic = context.Arguments.GetRequiredValue(topic),
-                Partitions = settings.Partitions,
-                RetentionMs = settings.RetentionMs,
-                RetentionBytes = settings.RetentionBytes,
-                RetentionMessages = settings.RetentionMessages,
-                MessageBytesMax = settings.MessageBytesMax,
-                Acks = settings.Acks,
-                CleanupPolicy = settings.CleanupPolicy,
-                TombstoneRetentionMs = settings.TombstoneRetentionMs,
-                CompactionLagMs = settings.CompactionLagMs,
-                KeyHash = settings.KeyHash,
-                DeleteFinished = settings.DeleteFinished,
-            };
+            var wanted = new NewTopic(options.Read(context.Arguments)) { Topic = context.Arguments.GetRequiredValue(topic) };
             using WiberClient client = await context.ConnectAsync();
             verbs.Print(context, await client.CreateTopicAsync(wanted, context.CancellationToken));
             return ExitCode.Done;

@@ -81,7 +81,7 @@ internal sealed class WorkerInstaller(IWorkerServices services)
             await services.RemoveAsync(files, cancellationToken);
         }
 
-        StagedProgram.Delete(files.Folder);
+        SharedFile.DeleteFolderIfExists(files.Folder);
         return exists;
     }
 

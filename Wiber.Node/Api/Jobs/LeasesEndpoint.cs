@@ -92,14 +92,7 @@ internal sealed class LeasesEndpoint(
     {
         json.WriteNumber("lease"u8, result.Lease);
         json.WriteString("topic"u8, result.Topic?.Name);
-        if (result.Topic is { } topic)
-        {
-            json.WriteNumber("topicNumber"u8, topic.Number);
-        }
-        else
-        {
-            json.WriteNull("topicNumber"u8);
-        }
+        JsonText.WriteNumber(json, "topicNumber"u8, result.Topic?.Number);
 
         json.WritePropertyName("attempts"u8);
         JsonSerializer.Serialize(json, result.Attempts, WiberJsonContext.Default.IReadOnlyListInt32);

@@ -94,6 +94,19 @@ internal static class JsonText
         }
     }
 
+    /// <summary>Writes a number that may not be known.</summary>
+    public static void WriteNumber(Utf8JsonWriter json, ReadOnlySpan<byte> name, long? value)
+    {
+        if (value is { } known)
+        {
+            json.WriteNumber(name, known);
+        }
+        else
+        {
+            json.WriteNull(name);
+        }
+    }
+
     /// <summary>Writes microseconds that may not be known as milliseconds.</summary>
     public static void WriteMilliseconds(Utf8JsonWriter json, ReadOnlySpan<byte> name, long? us)
     {

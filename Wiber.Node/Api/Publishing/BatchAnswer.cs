@@ -76,14 +76,7 @@ internal static class BatchAnswer
         json.WriteString("topic"u8, outcome.Topic);
         json.WriteNumber("partition"u8, outcome.Partition);
         json.WriteString("status"u8, problem?.Code ?? (isDuplicate ? "duplicate" : "stored"));
-        if (problem is null)
-        {
-            json.WriteNumber("baseOffset"u8, outcome[0].Offset);
-        }
-        else
-        {
-            json.WriteNull("baseOffset"u8);
-        }
+        JsonText.WriteNumber(json, "baseOffset"u8, problem is null ? outcome[0].Offset : null);
 
         json.WriteNumber("count"u8, outcome.Count);
         json.WriteNumber("storedCount"u8, outcome.StoredCount);

@@ -55,7 +55,8 @@ internal static class MessageJsonWriter
         PayloadJson.Write(json, message);
     }
 
-    private static void WriteField(
+    /// <summary>Writes null for a field that the message does not have.</summary>
+    public static void WriteField(
         Utf8JsonWriter json, ReadOnlySpan<byte> name, in MessageView message, MessageFields field, ReadOnlySpan<byte> value)
     {
         if (message.Has(field))

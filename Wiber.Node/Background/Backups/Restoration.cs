@@ -47,7 +47,7 @@ internal sealed class Restoration(BackupFile backup, LogStoreOptions options, st
     {
         RequireNoData();
         BackupManifest manifest = (await backup.VerifyAsync(cancellationToken)).Manifest;
-        DeleteWork();
+        SharedFile.DeleteFolderIfExists(_work);
         try
         {
             await WriteAsync(cancellationToken);
@@ -55,7 +55,7 @@ internal sealed class Restoration(BackupFile backup, LogStoreOptions options, st
         }
         finally
         {
-            DeleteWork();
+            SharedFile.DeleteFolderIfExists(_work);
         }
 
         return manifest;
@@ -68,14 +68,6 @@ internal sealed class Restoration(BackupFile backup, LogStoreOptions options, st
             throw new BackupException(
                 $"{folder} already contains data ({found}); "
                 + "a backup can only be restored into empty data folders, so move the data away first");
-        }
-    }
-
-    private void DeleteWork()
-    {
-        if (Directory.Exists(_work))
-        {
-            SharedFile.DeleteFolder(_work);
         }
     }
 

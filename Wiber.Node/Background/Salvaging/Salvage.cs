@@ -39,7 +39,7 @@ internal sealed class Salvage : IDisposable
     /// <param name="cancellationToken">Cancels the salvage.</param>
     public Salvage(string work, SpaceLedger space, CancellationToken cancellationToken)
     {
-        DeleteWork(work);
+        SharedFile.DeleteFolderIfExists(work);
         _work = new PhysicalDisk(work);
         _space = space;
         _log = new SalvagedLog(cancellationToken);
@@ -54,19 +54,11 @@ internal sealed class Salvage : IDisposable
     {
         try
         {
-            DeleteWork(work);
+            SharedFile.DeleteFolderIfExists(work);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             // Temporary files must fail neither a completed salvage nor the node's start.
-        }
-    }
-
-    private static void DeleteWork(string work)
-    {
-        if (Directory.Exists(work))
-        {
-            SharedFile.DeleteFolder(work);
         }
     }
 

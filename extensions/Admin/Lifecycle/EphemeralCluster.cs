@@ -98,11 +98,7 @@ internal static class EphemeralCluster
             FreePorts.Release(port);
         }
 
-        string folder = Path.GetDirectoryName(config.FilePath)!;
-        if (Directory.Exists(folder))
-        {
-            SharedFile.DeleteFolder(folder);
-        }
+        SharedFile.DeleteFolderIfExists(Path.GetDirectoryName(config.FilePath)!);
     }
 
     /// <summary>Runs the watchdog: waits until the owning process exits, and then removes the cluster.</summary>

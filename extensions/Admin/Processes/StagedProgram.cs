@@ -19,7 +19,7 @@ internal sealed class StagedProgram
     public static StagedProgram Create(string program, string folder)
     {
         var staged = new StagedProgram(folder);
-        Delete(staged.Staging);
+        SharedFile.DeleteFolderIfExists(staged.Staging);
         try
         {
             DaemonFiles.Copy(program, staged.Staging);
@@ -37,17 +37,8 @@ internal sealed class StagedProgram
         }
         catch (IOException)
         {
-            Delete(staged.Staging);
+            SharedFile.DeleteFolderIfExists(staged.Staging);
             throw;
-        }
-    }
-
-    /// <summary>Deletes the directory of a program if it exists.</summary>
-    public static void Delete(string folder)
-    {
-        if (Directory.Exists(folder))
-        {
-            SharedFile.DeleteFolder(folder);
         }
     }
 
@@ -65,7 +56,7 @@ internal sealed class StagedProgram
 
         Array.ForEach(folders, DurableFile.SyncFolderIfSupported);
         Array.ForEach([.. ListFiles(_folder).Except(sources.Keys, StringComparer.OrdinalIgnoreCase)], SharedFile.Delete);
-        Delete(Staging);
+        SharedFile.DeleteFolderIfExists(Staging);
     }
 
     private static string[] ListFiles(string folder) => Directory.GetFiles(folder, "*", SearchOption.AllDirectories);

@@ -71,7 +71,7 @@ internal sealed class BackupSchedule(ServiceManager services)
             if (isFirst && !await Job.ExistsAsync(CancellationToken.None).ConfigureAwait(false))
             {
                 File.Delete(TokenPath);
-                StagedProgram.Delete(Job.Programs);
+                SharedFile.DeleteFolderIfExists(Job.Programs);
             }
 
             throw;
@@ -83,7 +83,7 @@ internal sealed class BackupSchedule(ServiceManager services)
     {
         services.RequirePrivileges();
         bool existed = await Job.RemoveAsync(cancellationToken).ConfigureAwait(false);
-        StagedProgram.Delete(Job.Programs);
+        SharedFile.DeleteFolderIfExists(Job.Programs);
         if (File.Exists(TokenPath))
         {
             // The caller may have no token of its own.

@@ -84,7 +84,7 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
         MemberMarker marker = MarkerOf(node);
         await place.RemoveAsync(NameOf(node), [FileOf(node)], cancellationToken).ConfigureAwait(false);
         marker.Delete();
-        StagedProgram.Delete(programs);
+        SharedFile.DeleteFolderIfExists(programs);
         if (!place.IsForUser && Directory.Exists(node.DataDirectory))
         {
             // Root starts no node on the data of another account.

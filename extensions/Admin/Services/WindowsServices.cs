@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
 using Wiber.Client.Configuration;
+using Wiber.Client.Files;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
 
@@ -85,7 +86,7 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
         MarkerOf(node).Delete();
         string programs = ProgramsOf(node);
         await ServiceTool.SucceedAsync(Control, ["delete", NameOf(node)], cancellationToken).ConfigureAwait(false);
-        StagedProgram.Delete(programs);
+        SharedFile.DeleteFolderIfExists(programs);
         return true;
     }
 

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
@@ -82,14 +83,7 @@ internal sealed class SeedsReadEndpoint(MessageBroker broker, NodeLimits limits,
         long? next = endedEarly ? result.Next[SeedsTopic.Partition]
             : result.Messages.Count > 0 ? SeedsTopic.Seq(result.Messages[^1].Offset)
             : query.After;
-        if (next is { } number)
-        {
-            json.WriteNumber("next_after"u8, number);
-        }
-        else
-        {
-            json.WriteNull("next_after"u8);
-        }
+        JsonText.WriteNumber(json, "next_after"u8, next);
     }
 }
 
@@ -151,8 +145,8 @@ internal static class SeedMessageWriter
         json.WriteStartObject();
         json.WriteNumber("seq"u8, SeedsTopic.Seq(stored.Offset));
         json.WriteString("msg_id"u8, stored.Id(message, stackalloc byte[MessageId.BytesMax]));
-        WriteText(json, "sender"u8, message.Has(MessageFields.Sender), message.Sender);
-        WriteText(json, "recipient"u8, message.Has(MessageFields.Recipient), message.Recipient);
+        MessageJsonWriter.WriteField(json, "sender"u8, message, MessageFields.Sender, message.Sender);
+        MessageJsonWriter.WriteField(json, "recipient"u8, message, MessageFields.Recipient, message.Recipient);
         PayloadJson.Write(json, message);
         json.WriteNumber("ts"u8, originalTs);
         json.WriteNumber("original_ts"u8, originalTs);
@@ -192,17 +186,4 @@ internal static class SeedMessageWriter
     /// <summary>The sender's time, corrected by what it said of its clock; the leader's if it gave none.</summary>
     public static double CorrectedTs(StoredMessage stored, in MessageView message) =>
         SeedsTopic.Seconds(CorrectedTime.Of(stored, message).TimestampUs);
-
-    /// <summary>A message that came by another API may have no sender or recipient.</summary>
-    private static void WriteText(Utf8JsonWriter json, ReadOnlySpan<byte> name, bool isThere, ReadOnlySpan<byte> value)
-    {
-        if (isThere)
-        {
-            json.WriteString(name, value);
-        }
-        else
-        {
-            json.WriteNull(name);
-        }
-    }
 }

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Numerics;
 using System.Text;
 using System.Text.Unicode;
+using Wiber.Client.Messages;
 
 namespace Wiber.Node.Api.Kafka.Protocol;
 
@@ -190,24 +191,12 @@ internal sealed class KafkaWriter(int capacityBytes = 1024)
             _buffer.AsSpan(start, length).CopyTo(_buffer.AsSpan(start + sizeBytes - 1));
         }
 
-        WriteVarint(_buffer.AsSpan(start - 1), length);
+        Varint.Write(_buffer.AsSpan(start - 1), length);
     }
 
-    private void WriteVarint(int value) => WriteVarint(Take(VarintBytes(value)), value);
+    private void WriteVarint(int value) => Varint.Write(Take(VarintBytes(value)), value);
 
     private static int VarintBytes(int value) => (BitOperations.Log2((uint)value | 1) / 7) + 1;
-
-    private static void WriteVarint(Span<byte> place, int value)
-    {
-        uint left = (uint)value;
-        int i = 0;
-        for (; left >= 0x80; left >>= 7)
-        {
-            place[i++] = (byte)(left | 0x80);
-        }
-
-        place[i] = (byte)left;
-    }
 
     private Span<byte> Take(int count)
     {
