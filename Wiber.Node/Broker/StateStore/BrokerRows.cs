@@ -105,9 +105,6 @@ internal readonly record struct RecordProducerRow(
 internal readonly record struct FieldFilterRow(
     int Topic, int Partition, long Block, long TimestampUsMin, long TimestampUsMax, byte[] Bits)
 {
-    /// <summary>Whether a message of the block may match.</summary>
-    public bool MayMatch(BlockProbe probe) =>
-        probe.MayMatchTime(TimestampUsMin, TimestampUsMax) && probe.MayMatchFields(Bits);
 }
 
 /// <summary>A partition's block that is not full yet, as stored: what its filter will be made of.</summary>

@@ -42,12 +42,6 @@ internal sealed class MirroredPartition
     public long CopiedCount { get; private set; }
 
     /// <summary>
-    /// Gets the number of messages that the target deduplicated by ID. A target with transactions does not report them, so they
-    /// count as copied.
-    /// </summary>
-    public long KnownCount { get; private set; }
-
-    /// <summary>
     /// Gets the number of offsets that this run found to have been removed from the source before they were copied.
     /// </summary>
     public long ExpiredCount { get; private set; }
@@ -165,7 +159,6 @@ internal sealed class MirroredPartition
                 ? new WriteResult(after, 0)
                 : await _writer.WriteAsync(copies, bytes, before, after, cancellationToken).ConfigureAwait(false);
             CopiedCount += result.StoredCount ?? 0;
-            KnownCount += copies.Count - result.StoredCount ?? 0;
             _checkpoint = result.Checkpoint;
         }
         catch (Exception error)

@@ -140,7 +140,7 @@ internal sealed class MemoryBrokerStore : IBrokerStore
             {
                 if (_flushed.FieldFilters.TryGetValue((topic, partition, firstBlock + position), out FieldFilterRow row))
                 {
-                    excluded[position] = !row.MayMatch(probe);
+                    excluded[position] = !MayMatch(row, probe);
                 }
             }
 
@@ -149,7 +149,7 @@ internal sealed class MemoryBrokerStore : IBrokerStore
                 if (row.Topic == topic && row.Partition == partition
                     && row.Block >= firstBlock && row.Block - firstBlock < excluded.Length)
                 {
-                    excluded[(int)(row.Block - firstBlock)] = !row.MayMatch(probe);
+                    excluded[(int)(row.Block - firstBlock)] = !MayMatch(row, probe);
                 }
             }
         }
@@ -208,6 +208,9 @@ internal sealed class MemoryBrokerStore : IBrokerStore
     {
         // Nothing is held that would need it.
     }
+
+    private static bool MayMatch(FieldFilterRow row, BlockProbe probe) =>
+        probe.MayMatchTime(row.TimestampUsMin, row.TimestampUsMax) && probe.MayMatchFields(row.Bits);
 
     private void ThrowIfFull()
     {

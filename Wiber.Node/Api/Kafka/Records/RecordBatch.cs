@@ -28,7 +28,6 @@ internal sealed class RecordBatch : IDisposable
         IsTransactional =
             (BinaryPrimitives.ReadInt16BigEndian(header[RecordBatchFormat.Attributes..]) & RecordBatchFormat.IsTransactional) != 0;
         BaseTimestamp = BinaryPrimitives.ReadInt64BigEndian(header[RecordBatchFormat.BaseTimestamp..]);
-        MaxTimestamp = BinaryPrimitives.ReadInt64BigEndian(header[RecordBatchFormat.MaxTimestamp..]);
     }
 
     /// <summary>Records in the batch, at least one.</summary>
@@ -41,9 +40,6 @@ internal sealed class RecordBatch : IDisposable
 
     /// <summary>Milliseconds since 1970; the times of the records are counted from here.</summary>
     public long BaseTimestamp { get; }
-
-    /// <summary>The latest time of a record, as the producer says.</summary>
-    public long MaxTimestamp { get; }
 
     /// <summary>Checks the header and the checksum, and unpacks the records if they are packed.</summary>
     /// <param name="records">What a produce request has for a partition.</param>

@@ -25,7 +25,7 @@ public sealed class RecordBatchTests
 
         Assert.Equal(3, batch.Count);
         Assert.Equal((new RecordNumbers(7, 2, 5), 3), RecordBatch.FindNumbers(Plain));
-        Assert.Equal((1_700_000_000_000, 1_700_000_000_005), (batch.BaseTimestamp, batch.MaxTimestamp));
+        Assert.Equal(1_700_000_000_000, batch.BaseTimestamp);
     }
 
     [Fact]
