@@ -192,51 +192,35 @@ internal sealed class HoleSet
     public long SkipFrom(long offset)
     {
         int position = CountBefore(offset);
-        int high = _offsets.Count;
-        int low = position;
-        while (low < high)
-        {
-            // As long as the holes follow each other from the offset on, they are as far from it as from its position.
-            int middle = low + ((high - low) / 2);
-            if (_offsets[middle] - offset == middle - position)
-            {
-                low = middle + 1;
-            }
-            else
-            {
-                high = middle;
-            }
-        }
 
-        return offset + (low - position);
+        // As long as the holes follow each other from the offset on, they are as far from it as from its position.
+        return offset + (CountHolesAmong(offset - position, position) - position);
     }
 
     /// <summary>Where to begin so that so many messages that are no holes lie before the end.</summary>
     public long CountBack(long end, long count)
     {
         // The further back a hole lies, the more messages there are behind it.
-        int low = 0;
-        int high = _offsets.Count;
-        while (low < high)
-        {
-            int middle = low + ((high - low) / 2);
-            long messagesBehind = end - _offsets[middle] - (_offsets.Count - middle);
-            if (messagesBehind >= count)
-            {
-                low = middle + 1;
-            }
-            else
-            {
-                high = middle;
-            }
-        }
-
-        return end - count - (_offsets.Count - low);
+        long skippedMessages = end - _offsets.Count - count;
+        return skippedMessages + CountHolesAmong(skippedMessages, low: 0);
     }
 
     private int CountBefore(long offset)
     {
         int position = _offsets.BinarySearch(offset);
         return position < 0 ? ~position : position;
+    }
+
+    /// <summary>The number of holes that at most this many messages precede. It is known to be at least <paramref name="low"/>.</summary>
+    private int CountHolesAmong(long messages, int low)
+    {
+        int high = _offsets.Count;
+        while (low < high)
+        {
+            int middle = low + ((high - low) / 2);
+            (low, high) = _offsets[middle] - middle <= messages ? (middle + 1, high) : (low, middle);
+        }
+
+        return low;
     }
 }
