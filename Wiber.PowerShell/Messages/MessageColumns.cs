@@ -17,5 +17,8 @@ public static class MessageColumns
     /// <summary>The key, in base64 if it is binary.</summary>
     public static string GetKey(PSObject message) => Shown.Line(Shown.Part(Read(message, nameof(WiberMessage.Key))));
 
+    /// <summary>The preview, which a copy of a message may have replaced with any text.</summary>
+    public static string GetPreview(PSObject message) => Shown.Line(Shown.Part(Read(message, nameof(WiberMessage.Preview))));
+
     private static object? Read(PSObject message, string name) => message.Properties[name]?.Value;
 }

@@ -90,8 +90,7 @@ internal static partial class SafeViews
         }
         else if (item.Element("PropertyName") is { } property)
         {
-            bool escapesItself = type == typeof(WiberMessage)
-                && (property.Value == nameof(WiberMessage.Preview) || property.Value.StartsWith("Shown", StringComparison.Ordinal));
+            bool escapesItself = type == typeof(WiberMessage) && property.Value.StartsWith("Shown", StringComparison.Ordinal);
             if (escapesItself || type.GetProperty(property.Value)?.PropertyType.IsValueType == true)
             {
                 return;

@@ -161,21 +161,21 @@ public sealed class WrongDataTests(DashboardFixture fixture) : DashboardTests(fi
     [BrowserFact]
     public async Task Send_back_skips_the_letter_of_a_cancelled_job()
     {
-        await Client.CreateQueueAsync("refunds", new QueuePolicy { Attempts = 1 });
-        await Client.StartJobsAsync("refunds", ["unwanted", "wanted"]);
-        await DeadJobs.EndAsync(Client, "refunds", 2, job => job.Offset == 0 ? "fraud" : "timeout");
-        await Client.CancelFailedJobsAsync("refunds", new JobFilter { Error = "fraud" });
+        await Client.CreateQueueAsync("rebates", new QueuePolicy { Attempts = 1 });
+        await Client.StartJobsAsync("rebates", ["unwanted", "wanted"]);
+        await DeadJobs.EndAsync(Client, "rebates", 2, job => job.Offset == 0 ? "fraud" : "timeout");
+        await Client.CancelFailedJobsAsync("rebates", new JobFilter { Error = "fraud" });
         await Cluster.WaitForCatchUpAsync();
-        IPage page = await Browser.OpenAsync("dead/refunds.dead");
+        IPage page = await Browser.OpenAsync("dead/rebates.dead");
         await Expect(page.Locator(".letters tbody tr")).ToHaveCountAsync(2);
         await page.GetByLabel("Select all on this page").CheckAsync();
 
         await page.ClickButtonAsync("Send back");
 
         string result = await page.Locator(".toast", new() { HasText = "sent back" }).InnerTextAsync();
-        Assert.Equal(["wanted"], (await Client.GetJobsAsync("refunds")).Jobs.Select(job => job.Preview));
+        Assert.Equal(["wanted"], (await Client.GetJobsAsync("rebates")).Jobs.Select(job => job.Preview));
         Assert.Contains("sent back 1 dead letter; 1 failed: the job was cancelled", result, StringComparison.Ordinal);
-        await Client.DeleteGroupAsync("refunds");
+        await Client.DeleteGroupAsync("rebates");
     }
 
     [BrowserTheory]

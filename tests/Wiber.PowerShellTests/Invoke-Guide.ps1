@@ -50,6 +50,7 @@ $pages = @{
     security        = @{ Fill = @{ NAME = 'localhost' }; Setup = { Enable-Token } }
     testing         = @{
         Blocks = 'Testing.Tests.ps1 and Mocks.Tests.ps1'
+        Fill   = @{ 'LoseAck -At' = 'LoseAck -Topic orders -At' }
         Nodes  = 3
         Setup  = { New-WiberTopic orders; Reset-WiberConsumerGroup billing -Topic orders -To Earliest }
     }
@@ -406,6 +407,9 @@ foreach ($file in Get-Item "$docs/guides/*.md", "$docs/concepts.md", "$docs/trou
         Set-Location $pageFolder
         Get-WiberHandler | Unregister-WiberHandler
         $null = Stop-Cluster *>&1
+
+        # A Kafka bridge of this page would reconnect to the next page's cluster, whose ports are the same, and create its topics there.
+        Get-Process wiber-kafka -ErrorAction Ignore | Where-Object { $_.Parent.Id -eq $PID } | Stop-Process -Force
     }
 }
 
