@@ -89,10 +89,11 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
     public Task<double> TimeKafkaScriptAsync(WiberCluster cluster, long count, CancellationToken cancellationToken)
     {
         string servers = string.Join(',', cluster.Config.Nodes.Select(node => node.KafkaAddress));
-        string native = $"{AppContext.BaseDirectory}runtimes/{RuntimeInformation.RuntimeIdentifier}/native/librdkafka.so";
+        string native = $"{AppContext.BaseDirectory}runtimes/{RuntimeInformation.RuntimeIdentifier}/native/*.so";
         string script = $$"""
-            Add-Type -Path '{{AppContext.BaseDirectory}}Confluent.Kafka.dll'
-            $null = [Confluent.Kafka.Library]::Load('{{native}}')
+            $folder = Split-Path $env:WIBER_CONFIG
+            Copy-Item '{{AppContext.BaseDirectory}}Confluent.Kafka.dll', '{{native}}' $folder
+            Add-Type -Path $folder/Confluent.Kafka.dll
             $config = [Confluent.Kafka.ProducerConfig] @{
                 BootstrapServers = '{{servers}}'; EnableIdempotence = $true; EnableDeliveryReports = $false; QueueBufferingMaxMessages = {{count}}
             }
