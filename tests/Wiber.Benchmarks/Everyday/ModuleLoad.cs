@@ -103,7 +103,7 @@ internal sealed class ModuleLoad(int payloadBytes, TimeSpan duration, long store
             foreach ($row in $rows) {
                 $producer.Produce($topic, [Confluent.Kafka.Message[string, string]] @{ Value = $row | ConvertTo-Json -Compress })
             }
-            $producer.Flush()
+            $null = $producer.Flush([timespan]::FromMinutes(5))
             {{count}} / $clock.Elapsed.TotalSeconds
             $sent = ((Get-WiberTopic $topic).Partitions.EndOffset | Measure-Object -Sum).Sum
             if ($sent -ne {{count}}) { throw "only $sent messages were stored" }
