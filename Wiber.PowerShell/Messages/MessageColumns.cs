@@ -4,7 +4,7 @@ namespace Wiber.PowerShell.Messages;
 
 /// <summary>
 /// The escaped cells of a message's default table, which Wiber.Types.ps1xml adds as hidden properties. With script blocks in the view,
-/// a row takes twice as long.
+/// a row takes 50 % longer.
 /// </summary>
 public static class MessageColumns
 {
