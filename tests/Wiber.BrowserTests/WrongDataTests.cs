@@ -111,9 +111,9 @@ public sealed class WrongDataTests(DashboardFixture fixture) : DashboardTests(fi
     }
 
     [BrowserTheory]
-    [InlineData("anew-a", "queues/anew-a", ".job-payload")]
-    [InlineData("anew-b", "queues/anew-b", ".about a")]
-    [InlineData("anew-c", "queues/anew-c?job=anew-c@0", "dialog h2")]
+    [InlineData("recreated-a", "queues/recreated-a", ".job-payload")]
+    [InlineData("recreated-b", "queues/recreated-b", ".about a")]
+    [InlineData("recreated-c", "queues/recreated-c?job=recreated-c@0", "dialog h2")]
     public async Task A_job_of_a_deleted_queue_is_not_confused_with_that_of_its_successor(string queue, string address, string click)
     {
         await Client.CreateQueueAsync(queue);
