@@ -83,12 +83,27 @@ internal sealed class MessageBatcher<TState> : IAsyncDisposable
         EnqueueAsync(Item.Of(message, state), cancellationToken);
 
     /// <summary>Completes when the results of all messages that were queued before the call have been reported.</summary>
-    /// <exception cref="OperationCanceledException">The token was canceled, or the batcher was stopped or completed.</exception>
+    /// <exception cref="OperationCanceledException">The token was canceled, or the batcher was stopped.</exception>
     public async Task FlushAsync(CancellationToken cancellationToken = default)
     {
         var flushed = new TaskCompletionSource(
             _options.AllowSynchronousContinuations ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously);
-        await EnqueueAsync(new Item([], 0, default!, flushed), cancellationToken).ConfigureAwait(false);
+        try
+        {
+            await _queue.Writer.WriteAsync(new Item([], 0, default!, flushed), cancellationToken).ConfigureAwait(false);
+        }
+        catch (ChannelClosedException)
+        {
+            // Another thread can complete the batcher at any time, as when a consumer commits while a Send-WiberMessage ends.
+            await _sending.WaitAsync(cancellationToken).ConfigureAwait(false);
+            if (_failure is not null || _stop.IsCancellationRequested)
+            {
+                throw _failure ?? new OperationCanceledException();
+            }
+
+            return;
+        }
+
         await flushed.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 

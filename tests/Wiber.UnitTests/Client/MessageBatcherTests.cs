@@ -24,4 +24,51 @@ public sealed class MessageBatcherTests
 
         static Func<bool> IsCompleted(Task task) => () => task.IsCompleted;
     }
+
+    [Fact]
+    public async Task A_flush_of_a_completed_batcher_waits_for_its_last_request()
+    {
+        var response = new TaskCompletionSource<IReadOnlyList<PublishAnswer>>();
+        var batcher = new MessageBatcher<int>((_, _) => response.Task, _ => ValueTask.CompletedTask, new(10, 10, 1_000));
+        await batcher.AddAsync(OutgoingMessage.Text("x"), 0);
+        _ = batcher.CompleteAsync(Timeout.InfiniteTimeSpan);
+
+        Task flush = batcher.FlushAsync();
+        Assert.False(flush.IsCompleted);
+        response.SetResult([]);
+        await flush;
+
+        await batcher.DisposeAsync();
+        await batcher.FlushAsync();
+    }
+
+    [Fact]
+    public async Task A_flush_of_a_stopped_batcher_fails()
+    {
+        using var stop = new CancellationTokenSource();
+        await using var batcher = new MessageBatcher<int>(
+            (_, token) => new TaskCompletionSource<IReadOnlyList<PublishAnswer>>().Task.WaitAsync(token),
+            _ => ValueTask.CompletedTask,
+            new(10, 10, 1_000),
+            stop.Token);
+        await batcher.AddAsync(OutgoingMessage.Text("x"), 0);
+        await stop.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => batcher.FlushAsync());
+    }
+
+    [Fact]
+    public async Task A_flush_of_a_completed_batcher_throws_the_failure_of_its_last_request()
+    {
+        var response = new TaskCompletionSource<IReadOnlyList<PublishAnswer>>();
+        await using var batcher = new MessageBatcher<int>(
+            (_, _) => response.Task, result => ValueTask.FromException(result.Error!), new(10, 10, 1_000));
+        await batcher.AddAsync(OutgoingMessage.Text("x"), 0);
+        _ = batcher.CompleteAsync(Timeout.InfiniteTimeSpan);
+
+        Task flush = batcher.FlushAsync();
+        response.SetException(new IOException());
+
+        await Assert.ThrowsAsync<IOException>(() => flush);
+    }
 }
