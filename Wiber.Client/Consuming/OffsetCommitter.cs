@@ -46,9 +46,13 @@ internal sealed class OffsetCommitter(MemberRequests requests, GroupConsumerOpti
     public async Task CommitAsync(Message message, CancellationToken cancellationToken)
     {
         OwnedPartition owner = FindOwner(message) ?? throw NotOwner(message);
+        long done = owner.Done ?? 0;
+
+        // If this throws, the message stays unfinished, so that the commit of a later one does not include it.
+        await MakeSafeAsync(cancellationToken).ConfigureAwait(false);
         if (options.CommitInterval is not null)
         {
-            owner.Finished.SkipTo(owner.Done ?? 0);
+            owner.Finished.SkipTo(done);
         }
 
         long finished = owner.Finished.Finish(message.Offset, message.Offset + 1);
@@ -57,7 +61,6 @@ internal sealed class OffsetCommitter(MemberRequests requests, GroupConsumerOpti
             return;
         }
 
-        await MakeSafeAsync(cancellationToken).ConfigureAwait(false);
         CommitOffset commit = owner.At(finished);
         CommitAnswer answer = await SendAsync(owner.JoinedAt, [commit], cancellationToken).ConfigureAwait(false);
         if (answer.Refused.Count > 0)

@@ -151,7 +151,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
         ClusterConnection connection = Connect();
         if (ShouldProcess($"queue {Queue}, cluster of {connection.ConfigOrAddresses}", "Start jobs"))
         {
-            _lanes = new SendLanes(Session.Id, Acks.Quorum, StopToken);
+            _lanes = new SendLanes(this, Session.Id, Acks.Quorum);
             _lane = _lanes.Find(connection, Queue, partition: null, isQueue: true, _parent);
             _lastWrite = Stopwatch.GetTimestamp();
         }

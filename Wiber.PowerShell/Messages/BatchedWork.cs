@@ -22,7 +22,7 @@ internal sealed class BatchedWork<T>(WiberCommand cmdlet, Func<List<T>, Cancella
     /// <summary>With -ErrorAction Stop, no item may be processed after one that has failed.</summary>
     private readonly bool _stopsAtItem = cmdlet.StopsOnError || cmdlet.StopsOnWarning;
     private readonly Lock _gate = new();
-    private readonly ConcurrentQueue<Action> _results = new();
+    private readonly ConcurrentQueue<(Action Write, Exception? Error)> _results = new();
     private List<T>? _open;
     private Task _last = Task.CompletedTask;
     private bool _isStopped;
@@ -55,12 +55,16 @@ internal sealed class BatchedWork<T>(WiberCommand cmdlet, Func<List<T>, Cancella
     public void Complete() => WriteResults(waits: true);
 
     /// <summary>Has the cmdlet's thread write the result of an item.</summary>
-    public void Report(T item, Action write) => _results.Enqueue(() => cmdlet.Guard(item.ToString(), write));
+    public void Report(T item, Action write, Exception? error = null) => _results.Enqueue((() => cmdlet.Guard(item.ToString(), write), error));
 
-    public void Fail(T item, Exception error) => Report(item, () => ExceptionDispatchInfo.Throw(error));
+    public void Fail(T item, Exception error) => Report(item, () => ExceptionDispatchInfo.Throw(error), error);
 
     /// <summary>Finishes the accepted items even if an earlier command has failed. After Ctrl+C, they are canceled.</summary>
-    public void Dispose() => _last.GetAwaiter().GetResult();
+    public void Dispose()
+    {
+        _last.GetAwaiter().GetResult();
+        cmdlet.ReportIfAbandoned(_results.FirstOrDefault(result => result.Error is not null).Error);
+    }
 
     private void WriteResults(bool waits)
     {
@@ -69,9 +73,9 @@ internal sealed class BatchedWork<T>(WiberCommand cmdlet, Func<List<T>, Cancella
             cmdlet.AwaitStarted(_last);
         }
 
-        while (_results.TryDequeue(out Action? write))
+        while (_results.TryDequeue(out (Action Write, Exception? Error) result))
         {
-            write();
+            result.Write();
         }
     }
 
@@ -103,7 +107,7 @@ internal sealed class BatchedWork<T>(WiberCommand cmdlet, Func<List<T>, Cancella
                 ? new WiberApiException(
                     api.Code, api.Status, $"stopped at {target}, whose result is unknown, after {_processedCount} items: {api.Detail}", api)
                 : error;
-            _results.Enqueue(() => cmdlet.Guard(target, () => ExceptionDispatchInfo.Throw(reported), isEnd: true));
+            _results.Enqueue((() => cmdlet.Guard(target, () => ExceptionDispatchInfo.Throw(reported), isEnd: true), reported));
         }
     }
 }

@@ -2,7 +2,6 @@ using System.Management.Automation;
 using System.Runtime.InteropServices;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Pipeline;
 
@@ -45,17 +44,8 @@ internal sealed class DeferredCommit(WiberCommand cmdlet, CommitGuard guard)
             problem = error.Message;
         }
 
-        string text = $"the messages were not committed, because {problem}";
-        Failure failure = CommitGuard.NotCommitted with { EndsPipeline = false };
-        try
-        {
-            cmdlet.Tell(new CommandException(failure, text), failure, target: null);
-        }
-        catch (PipelineStoppedException)
-        {
-            // With -ErrorAction Stop, the error becomes an exception, which PowerShell discards in Dispose.
-            cmdlet.Host.UI?.WriteErrorLine(TerminalText.EscapeLines($"Receive-WiberMessage: {text}"));
-        }
+        Failure failure = CommitGuard.NotCommitted;
+        cmdlet.TellFromDispose(new CommandException(failure, $"the messages were not committed, because {problem}"), failure);
     }
 
     /// <summary>PowerShell records a failure in the end block of a cmdlet, but not in that of a simple function or a program.</summary>

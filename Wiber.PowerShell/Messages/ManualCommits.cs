@@ -52,6 +52,8 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
 
     private async Task CommitAsync(Message message, OwnedPartition? owner)
     {
+        // Outside the try block, so that a rejected send is not mistaken for the consumer's leaving.
+        await OpenSenders.FlushAsync(session, CancellationToken.None).ConfigureAwait(false);
         try
         {
             if (!_isLeaving)
@@ -66,7 +68,6 @@ internal sealed class ManualCommits(GroupConsumer consumer, Func<WiberClient> op
         }
 
         await _left.Task.ConfigureAwait(false);
-        await OpenSenders.FlushAsync(session, CancellationToken.None).ConfigureAwait(false);
         long finished = owner?.Finished.Finish(message.Offset, message.Offset + 1) ?? 0;
         if (owner is null || finished <= message.Offset)
         {

@@ -1,3 +1,6 @@
+using Wiber.Client.Api;
+using Wiber.PowerShell.Errors;
+
 namespace Wiber.PowerShell.Messages;
 
 /// <summary>
@@ -35,7 +38,15 @@ internal static class OpenSenders
         }
 
         await Task.WhenAll(lanes.Select(lane => lane.FlushAsync(cancellationToken))).ConfigureAwait(false);
-        if (lanes.Select(lane => lane.TakeRefusal()).OfType<Exception>().FirstOrDefault() is { } refusal)
+        Exception? refusal = lanes.Select(lane => lane.TakeRefusal()).OfType<Exception>().FirstOrDefault();
+        if (refusal is WiberApiException { IsTransient: true })
+        {
+            // The consumer would retry its commit after a transient error, although the message is not sent again.
+            throw new CommandException(
+                CommitGuard.NotCommitted, $"the messages were not committed, because a send was rejected: {refusal.Message}", null, refusal);
+        }
+
+        if (refusal is not null)
         {
             throw refusal;
         }

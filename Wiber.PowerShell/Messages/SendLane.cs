@@ -18,6 +18,7 @@ internal sealed class SendLane : IAsyncDisposable
     private readonly ConcurrentQueue<SendOutcome> _outcomes = new();
     private volatile TaskCompletionSource _flushRequested = new();
     private Exception? _refusal;
+    private Exception? _failure;
     private long _acknowledged;
     private long _duplicates;
     private int _pending;
@@ -68,6 +69,10 @@ internal sealed class SendLane : IAsyncDisposable
     /// <summary>Takes the oldest result.</summary>
     public bool TryTake(out SendOutcome outcome) => _outcomes.TryDequeue(out outcome);
 
+    /// <summary>Returns the first error among the results that were not taken, or else the one that ended the lane.</summary>
+    public Exception? FindUnreportedError() =>
+        _outcomes.FirstOrDefault(outcome => outcome.Error is not null).Error is { } error ? SendWiberMessageCommand.Refused(error) : _failure;
+
     /// <summary>Waits for the results of all queued messages, which are sent without a linger.</summary>
     public async Task FlushAsync(CancellationToken cancellationToken)
     {
@@ -88,6 +93,7 @@ internal sealed class SendLane : IAsyncDisposable
         {
             if (!IsRefusal(error))
             {
+                _failure = error;
                 return ValueTask.FromException(error);
             }
 

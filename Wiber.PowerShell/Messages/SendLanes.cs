@@ -4,14 +4,15 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Publishing;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Messages;
 
 /// <summary>The lanes on which a pipeline sends, each in its order: one for each cluster, topic and partition that was asked for.</summary>
-/// <param name="session">The session; a group that is received from in it does not commit what is not acknowledged here.</param>
-/// <param name="acks">When a message counts as acknowledged; null for what the topic says.</param>
-/// <param name="cancellationToken">Ends the sending.</param>
-internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken cancellationToken)
+/// <param name="cmdlet">The cmdlet that sends.</param>
+/// <param name="session">The session, whose consumers commit only after these messages are acknowledged.</param>
+/// <param name="acks">When a message counts as acknowledged, or null for the topic's setting.</param>
+internal sealed class SendLanes(WiberCommand cmdlet, Guid session, Acks? acks)
 {
     /// <summary>The most topics of one pipeline.</summary>
     public const int TopicsMax = 64;
@@ -71,13 +72,19 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
                 (_, _, [var only]) => [await connection.Client.PublishAsync(topic, only, acks, partition, token).ConfigureAwait(false)],
                 _ => await connection.Client.PublishAsync(topic, messages, acks, partition, token).ConfigureAwait(false),
             },
-            cancellationToken,
+            cmdlet.StopToken,
             TimeSpan.FromTicks(Math.Min(RequestDuration.Ticks, connection.Options.CallTimeout.Ticks / 4)))
         {
             OmitsStored = OmitsStored,
         };
-        OpenSenders.Add(session, lane);
         _lanes.Add(key, lane);
+
+        // A call without piped input reports its own result before it returns, and the script may catch that error.
+        if (cmdlet.MyInvocation.ExpectingInput)
+        {
+            OpenSenders.Add(session, lane);
+        }
+
         return lane;
     }
 
@@ -87,7 +94,7 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
     /// </summary>
     public void Close()
     {
-        if (!cancellationToken.IsCancellationRequested)
+        if (!cmdlet.StopToken.IsCancellationRequested)
         {
             // A request that makes no progress fails, which ends its lane.
             Task.WhenAll(_lanes.Values.Select(lane => lane.Batcher.CompleteAsync(Timeout.InfiniteTimeSpan))).GetAwaiter().GetResult();
@@ -99,6 +106,7 @@ internal sealed class SendLanes(Guid session, Acks? acks, CancellationToken canc
             lane.DisposeAsync().AsTask().GetAwaiter().GetResult();
         }
 
+        cmdlet.ReportIfAbandoned(_lanes.Values.Select(lane => lane.FindUnreportedError()).FirstOrDefault(error => error is not null));
         _lanes.Clear();
     }
 }

@@ -250,7 +250,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         _isTopicGiven = bound.ContainsKey(nameof(Topic));
         _isPayloadGiven = bound.ContainsKey(nameof(InputObject)) && Argument.Base(InputObject) is not ScriptBlock;
         _given = MessageArguments.Of(MyInvocation, PartParameters.Where(name => !(name == nameof(InputObject) && _isPayloadGiven)));
-        _lanes = new SendLanes(Runspace.DefaultRunspace?.InstanceId ?? Guid.Empty, Acks, StopToken) { OmitsStored = !PassThru };
+        _lanes = new SendLanes(this, Runspace.DefaultRunspace?.InstanceId ?? Guid.Empty, Acks) { OmitsStored = !PassThru };
         _template = new MessageTemplate(new PayloadWriter(AsJson, Depth)) { IsPiped = MyInvocation.ExpectingInput };
     }
 

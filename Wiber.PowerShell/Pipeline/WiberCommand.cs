@@ -30,6 +30,7 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     private readonly ProgressPace _progressPace = new();
     private HashSet<string>? _warned;
     private bool _showsProgress;
+    private bool _hasEnded;
     private bool _yesToAll;
     private bool _noToAll;
 
@@ -82,6 +83,7 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     /// <inheritdoc/>
     protected sealed override void EndProcessing()
     {
+        _hasEnded = true;
         Guard(null, End);
 
         // What the end itself had to tell was posted behind the last wait.
@@ -253,6 +255,30 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
         }
 
         WriteError(record);
+    }
+
+    /// <summary>Writes an error from Dispose, where it can no longer end the pipeline.</summary>
+    internal void TellFromDispose(Exception error, Failure failure)
+    {
+        try
+        {
+            Tell(error, failure with { EndsPipeline = false }, target: null);
+        }
+        catch (PipelineStoppedException)
+        {
+            // With -ErrorAction Stop, the error becomes an exception, which PowerShell discards in Dispose.
+            Host.UI?.WriteErrorLine(TerminalText.EscapeLines($"{MyInvocation.MyCommand.Name}: {error.Message}"));
+        }
+    }
+
+    /// <summary>Reports a failure of accepted input after break, continue or exit, which skip the end block without an error.</summary>
+    internal void ReportIfAbandoned(Exception? error)
+    {
+        bool isAbandoned = !_hasEnded && !StopToken.IsCancellationRequested;
+        if (error is not null && isAbandoned && !EngineInternals.HasFailed(CommandRuntime) && FailureCatalog.Find(error) is { } failure)
+        {
+            TellFromDispose(error, failure);
+        }
     }
 
     /// <summary>Whether an error may name <see cref="LocalReadOption"/> as a remedy.</summary>

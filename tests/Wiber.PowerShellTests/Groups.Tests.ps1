@@ -97,6 +97,37 @@ Describe 'A member' {
         (Receive-Committed strict-source -Group strict).Payload | Should -Contain 'far too long'
     }
 
+    It 'does not commit a rejected send with the next manual commit' {
+        New-WiberTopic tiny -MessageBytesMax 3 | Out-Null
+        'one', 'far too long', 'two' | Send-WiberMessage manual-source
+        Receive-WiberMessage manual-source -Group manual-copy -ManualCommit |
+            ForEach-Object { $_.Payload; try { $_.Commit() } catch { Write-Verbose "$_" } } |
+            Send-WiberMessage tiny -ErrorAction Ignore
+        (Receive-Committed manual-source -Group manual-copy).Payload | Should -Be 'far too long', 'two'
+    }
+
+    It 'does not commit a message whose rejected send was abandoned by continue' {
+        New-WiberTopic abandoned -MessageBytesMax 3 | Out-Null
+        Send-WiberMessage abandoned-source 'far too long'
+        {
+            Receive-WiberMessage abandoned-source -Group abandoning | ForEach-Object {
+                $text = $_.Payload
+                foreach ($once in 1) { & { $text; continue } | Send-WiberMessage abandoned -ErrorAction Continue 2> $null }
+            }
+        } | Should -Throw -ErrorId 'NotCommitted,*'
+        (Receive-Committed abandoned-source -Group abandoning).Payload | Should -Be 'far too long'
+    }
+
+    It 'finishes the jobs whose rejected sends the script catches' {
+        New-WiberTopic caught -MessageBytesMax 3 | Out-Null
+        New-WiberQueue catching | Out-Null
+        1..100 | Start-WiberJob catching | Out-Null
+        Receive-WiberMessage catching -Queue catching | ForEach-Object {
+            try { Send-WiberMessage caught 'far too long' -ErrorAction Stop } catch { Write-Verbose "$_" }
+        }
+        (Get-WiberQueue catching).Done | Should -Be 100
+    }
+
     It 'gets nothing again with -AtMostOnce' {
         1..3 | Send-WiberMessage atmost
         try {

@@ -32,6 +32,21 @@ public sealed class SendLaneTests
     }
 
     [Fact]
+    public async Task A_throttled_send_ends_a_consumer_instead_of_making_it_retry_the_commit()
+    {
+        var session = Guid.NewGuid();
+        await using SendLane lane = await SendTogetherAsync(
+            (_, _) => throw new WiberApiException(WiberErrorCodes.Overloaded, 429, "over the quota"), ["a"]);
+        OpenSenders.Add(session, lane);
+
+        var error = await Assert.ThrowsAsync<Wiber.PowerShell.Errors.CommandException>(
+            () => OpenSenders.FlushAsync(session, CancellationToken.None));
+        OpenSenders.Remove(lane);
+
+        Assert.Contains("over the quota", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task What_comes_while_others_are_on_their_way_goes_together()
     {
         var gate = new TaskCompletionSource();

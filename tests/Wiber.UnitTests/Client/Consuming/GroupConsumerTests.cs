@@ -221,6 +221,22 @@ public sealed class GroupConsumerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_message_whose_callback_failed_is_not_committed_with_the_next_one()
+    {
+        int calls = 0;
+        await using GroupConsumer consumer = await JoinAsync(
+            null, beforeCommit: _ => ++calls == 1 ? throw new IOException("full") : Task.CompletedTask);
+        await using IAsyncEnumerator<Message> messages = consumer.ReceiveAsync(_deadline.Token).GetAsyncEnumerator();
+
+        await messages.MoveNextAsync();
+        await Assert.ThrowsAsync<IOException>(() => consumer.CommitAsync(messages.Current));
+        await messages.MoveNextAsync();
+        await consumer.CommitAsync(messages.Current);
+
+        Assert.Empty(Node.Commits);
+    }
+
+    [Fact]
     public async Task Who_was_given_up_joins_again_however_long_no_node_leads()
     {
         await using GroupConsumer consumer = await JoinAsync(Never);
