@@ -16,7 +16,10 @@ param(
     [ValidateSet('Flat', 'Wide', 'Nested', 'Large')]
     [string[]] $Shape = 'Flat',
 
-    [string[]] $Series = '*'
+    [string[]] $Series = '*',
+
+    # The last four series need a commit, a reply or a process for few items. They stop after this many, while the cluster holds all.
+    [int] $SlowLimit = 5000
 )
 
 $ErrorActionPreference = 'Stop'
@@ -55,13 +58,15 @@ function Measure-Step([string] $Name, [scriptblock] $Block, [scriptblock] $Check
     $seconds = $clock.Elapsed.TotalSeconds
     if ($Check) { $handled = & $Check }
     if ($handled -lt $items) { Write-Error "$Name handled $handled of $items items" }
-    [pscustomobject] @{ Step = $Name; Shape = $kind; Items = $items; Ms = [int] ($seconds * 1000); PerSecond = [int] ($items / $seconds) }
+    [pscustomobject] @{ Step = $Name; Shape = $kind; Items = $stored; Handled = $items; Ms = [int] ($seconds * 1000); PerSecond = [int] ($items / $seconds) }
 }
 
 function Add-DeadJob([string] $Queue) {
     $null = New-WiberQueue $Queue
-    $null = Get-Row | Start-WiberJob $Queue
-    Measure-Step 'Deny-WiberMessage' { Receive-WiberMessage $Queue -Queue $Queue | Deny-WiberMessage -Reason test } { Get-Stored "$Queue.dead" }
+    $null = Invoke-Cli "queue start $Queue < rows.txt"
+    Measure-Step 'Deny-WiberMessage' { Receive-WiberMessage $Queue -Queue $Queue -MaxMessages $items | Deny-WiberMessage -Reason test } {
+        Get-Stored "$Queue.dead"
+    }
 }
 
 $all = [ordered] @{
@@ -123,23 +128,25 @@ $all = [ordered] @{
         Add-DeadJob q
         Measure-Step 'Get-WiberDeadLetter' { Get-WiberDeadLetter q.dead | Measure-Item }
         Measure-Step 'wiber dead list' { Invoke-Cli 'dead list q.dead' }
-        Measure-Step 'Restore-WiberDeadLetter' { Get-WiberDeadLetter q.dead | Restore-WiberDeadLetter -ErrorAction Continue } { (Get-WiberQueue q).Waiting }
+        Measure-Step 'Restore-WiberDeadLetter' { Get-WiberDeadLetter q.dead | Restore-WiberDeadLetter -ErrorAction Continue } { (Get-Stored q) - $stored }
         $null = Add-DeadJob r
-        Measure-Step 'wiber dead send-back' { Invoke-Cli 'dead send-back r.dead --all' } { (Get-WiberQueue r).Waiting }
+        Measure-Step 'wiber dead send-back' { Invoke-Cli 'dead send-back r.dead --all' } { (Get-Stored r) - $stored }
     }
     settle = {
         $null = New-WiberQueue q
         $null = Invoke-Cli 'queue start q < rows.txt'
-        Measure-Step 'Complete-WiberMessage, queue' { Receive-WiberMessage q -Queue q -ManualCommit | Complete-WiberMessage } { (Get-WiberQueue q).Done }
+        Measure-Step 'Complete-WiberMessage, queue' { Receive-WiberMessage q -Queue q -ManualCommit -MaxMessages $items | Complete-WiberMessage } {
+            (Get-WiberQueue q).Done
+        }
         $null = Invoke-Cli 'send a < rows.txt'
-        Measure-Step 'Complete-WiberMessage, group' { Receive-WiberMessage a -Group g -ManualCommit | Complete-WiberMessage } {
-            $items - (Get-WiberConsumerGroup g).Lag
+        Measure-Step 'Complete-WiberMessage, group' { Receive-WiberMessage a -Group g -ManualCommit -MaxMessages $items | Complete-WiberMessage } {
+            $stored - (Get-WiberConsumerGroup g).Lag
         }
     }
     remove = {
         $null = Invoke-Cli 'send a < rows.txt'
-        Measure-Step 'Remove-WiberMessage' { Get-WiberMessage a | Remove-WiberMessage -ErrorAction Continue } {
-            $items - (Get-WiberMessage a | Measure-Item)
+        Measure-Step 'Remove-WiberMessage' { Get-WiberMessage a -Last $items | Remove-WiberMessage -ErrorAction Continue } {
+            $stored - (Get-WiberMessage a | Measure-Item)
         }
     }
 
@@ -149,19 +156,20 @@ $all = [ordered] @{
         Measure-Step 'Invoke-WiberRequest, Send-WiberReply' { Get-Row | Invoke-WiberRequest requests | Measure-Item }
         Unregister-WiberHandler requests
         $null = Invoke-Cli 'send a < rows.txt'
-        Measure-Step 'wiber run' { Invoke-Cli "run a --group g --max $items -- cat" } { $items - (Get-WiberConsumerGroup g).Lag }
+        Measure-Step 'wiber run' { Invoke-Cli "run a --group g --max $items -- cat" } { $stored - (Get-WiberConsumerGroup g).Lag }
     }
 }
 
 foreach ($kind in $Shape) {
     $row = New-Row $kind
-    foreach ($items in $Count) {
+    foreach ($stored in $Count) {
         foreach ($name in $all.Keys.Where({ $key = $_; $Series.Where({ $key -like $_ }) })) {
+            $items = if ($name -in 'dead', 'settle', 'remove', 'serial') { [Math]::Min($stored, $SlowLimit) } else { $stored }
             $cluster = Start-WiberCluster -Ephemeral -PassThru
             $env:WIBER_CONFIG = $cluster.Config
             Push-Location (Split-Path $cluster.Config)
             try {
-                [IO.File]::WriteAllLines("$PWD/rows.txt", [Linq.Enumerable]::Repeat[string](($row | ConvertTo-Json -Depth 5 -Compress), $items))
+                [IO.File]::WriteAllLines("$PWD/rows.txt", [Linq.Enumerable]::Repeat[string](($row | ConvertTo-Json -Depth 5 -Compress), $stored))
                 & $all[$name]
             }
             finally {
