@@ -39,6 +39,15 @@ Describe 'The default tables' {
         $lines -join "`n" | Should -BeExactly ((Get-Content $file -Raw) -replace '\r')
     }
 
+    It 'leave the last column of a terminal of 80 free, because the console wraps there' {
+        $formats = [xml] (Get-Content "$PSScriptRoot/../../Wiber.PowerShell/Wiber.Format.ps1xml" -Raw)
+        foreach ($view in $formats.SelectNodes('//View[TableControl]')) {
+            $end = -1
+            $ends = $view.SelectNodes('.//TableColumnHeader/Width') | ForEach-Object { ($end += 1 + $_.InnerText) }
+            $ends | Should -Not -Contain 80 -Because $view.Name
+        }
+    }
+
     It 'all have a transcript' {
         $shown = (& "$PSScriptRoot/Views/Get-Night.ps1" bad).Values | ForEach-Object { $_ } | ForEach-Object { $_.PSTypeNames[0] }
         $formats = [xml] (Get-Content "$PSScriptRoot/../../Wiber.PowerShell/Wiber.Format.ps1xml" -Raw)
