@@ -113,7 +113,8 @@ internal sealed class LeaseExchange
     {
         if (command.Results.Count + command.Failures.Count > 0)
         {
-            var propose = new LeaseStep.Propose(command);
+            // A member that backs off still asks for jobs, and this step would not return them.
+            var propose = new LeaseStep.Propose(command with { Max = 0 });
             yield return propose;
             foreach (LeaseStep step in TakeResults(command, failures, propose.Outcome!))
             {
