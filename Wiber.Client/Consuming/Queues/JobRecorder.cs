@@ -145,9 +145,11 @@ internal sealed class JobRecorder(QueueSession session, StallWatch stalls, JobBu
         WiberApiException? error = null;
         try
         {
-            // The reporter calls BeforeCommit, and stops the consumer if the node has rejected an acknowledgement.
+            // The reporter stops the consumer if BeforeCommit has failed, or if the node has rejected an acknowledgement.
             LeasedJob[] done = [.. batch.Select(write => write.Done).OfType<LeasedJob>()];
-            bool acknowledges = options.BeforeCommit is null;
+            Task callback = done.Length == 0 ? Task.CompletedTask : session.Results.CallBeforeCommitAsync();
+            await callback.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            bool acknowledges = callback.IsCompletedSuccessfully;
             JobOutput[] records = [.. batch.Select(write => write.Record)];
             LeaseResponse response = await session.StoreOutputsAsync(records, acknowledges ? done : []).ConfigureAwait(false);
             if (!acknowledges || response.Refused.Count > 0)

@@ -17,6 +17,7 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
     private const int BatchMax = 2_000;
     private const int FailuresMax = 32;
 
+    private readonly Lock _gate = new();
     private readonly Channel<JobResult> _pending = Channel.CreateUnbounded<JobResult>(new() { SingleReader = true });
 
     // Completed with the error that ended the reporter.
@@ -24,6 +25,8 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
 
     // Completed, and replaced, whenever a request has to be repeated.
     private volatile TaskCompletionSource<Exception> _stalled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private Task _lastCallback = Task.CompletedTask;
 
     private enum ResultKind
     {
@@ -66,6 +69,21 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
         Message message = job.Message;
         return response!.Failed.FirstOrDefault(
             each => (each.Topic, each.Partition, each.Offset) == (message.Topic, message.Partition, message.Offset));
+    }
+
+    /// <summary>Calls <see cref="GroupConsumerOptions.BeforeCommit"/> after its previous call. If that one has failed, so does this.</summary>
+    public Task CallBeforeCommitAsync()
+    {
+        lock (_gate)
+        {
+            return beforeCommit is null ? Task.CompletedTask : _lastCallback = CallAfterAsync(_lastCallback);
+        }
+
+        async Task CallAfterAsync(Task previous)
+        {
+            await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            await beforeCommit(session.Ended).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Sends results until the session ends or an error stops the consumer.</summary>
@@ -160,9 +178,9 @@ internal sealed class JobReporter(QueueSession session, StallWatch stalls, Func<
             Released = ToRanges(batch, ResultKind.Released),
             Started = ToRanges(batch, ResultKind.Started),
         };
-        if (request.Acknowledged is not null && beforeCommit is not null)
+        if (request.Acknowledged is not null)
         {
-            await beforeCommit(session.Ended).ConfigureAwait(false);
+            await CallBeforeCommitAsync().ConfigureAwait(false);
         }
 
         if ((request.Acknowledged ?? request.Released ?? request.Started) is not null

@@ -134,16 +134,60 @@ public sealed class QueueWorkerTests(SingleNode node) : IClassFixture<SingleNode
     }
 
     [Fact]
-    public async Task Nothing_is_acknowledged_if_the_results_cannot_be_made_durable()
+    public async Task A_worker_that_backs_off_leases_nothing_with_its_failures()
     {
-        await SendAsync("unsaved", Numbers(3));
-        GroupConsumer worker = await JoinAsync(
-            "unsaved", options => options with { BeforeCommit = _ => throw new IOException("full") });
+        await SendAsync("backoff", Numbers(20));
+        await _client.EnsureQueueAsync("backoff");
+        var join = new GroupJoin { Topics = ["backoff"], Queue = true, SessionTimeoutMs = 120_000 };
+        await _client.JoinGroupAsync("backoff", "idle", join);
+        var request = new LeaseRequest { JoinedAt = (await _client.JoinGroupAsync("backoff", "broken", join)).JoinedAt, After = 0, Max = 6 };
+        request = request with { After = (await _client.LeaseAsync("backoff", "broken", request)).Lease, PauseMs = 60_000, PauseMsMax = 60_000 };
+        JobFailure[] failures = [.. Enumerable.Range(0, 6).Select(i => new JobFailure { Topic = "backoff", Partition = 0, Offset = i, Reason = "no" })];
+        await _client.LeaseAsync("backoff", "broken", request with { Max = 0, Failed = failures[..5] });
+
+        LeaseResponse response = await _client.LeaseAsync("backoff", "broken", request with { Failed = failures[5..] });
+
+        // On a slow machine, the backoff can have ended, and the response then has one job.
+        Assert.InRange(response.Messages.Count, 0, 1);
+        Assert.Equal(response.Messages.Count, (await JobsAsync("backoff")).Running);
+    }
+
+    [Fact]
+    public async Task A_record_and_its_acknowledgement_share_a_log_entry_after_the_callback()
+    {
+        await SendAsync("recorded", Numbers(21));
+        await using GroupConsumer worker = await JoinAsync(
+            "recorded", options => options with { KeepOutput = true, CommitInterval = null, BeforeCommit = _ => Task.CompletedTask });
+        List<Message> jobs = await worker.ReceiveAsync(_deadline.Token).Take(21).ToListAsync();
+        await worker.CommitAsync(jobs[0]);
+        long before = (await _client.GetStatusAsync(node.Http.BaseAddress!)).LastLogIndex;
+
+        foreach (Message job in jobs[1..])
+        {
+            await worker.CommitAsync(job);
+        }
+
+        Assert.InRange((await _client.GetStatusAsync(node.Http.BaseAddress!)).LastLogIndex - before, 20, 39);
+        Assert.Equal(21, (await JobsAsync("recorded")).Done);
+    }
+
+    [Theory]
+    [InlineData("unsaved", false)]
+    [InlineData("unsaved-output", true)]
+    public async Task Nothing_is_acknowledged_if_the_results_cannot_be_made_durable(string queue, bool keepsOutput)
+    {
+        int calls = 0;
+        await SendAsync(queue, Numbers(3));
+        GroupConsumer worker = await JoinAsync(queue, options => options with
+        {
+            KeepOutput = keepsOutput,
+            BeforeCommit = _ => Interlocked.Increment(ref calls) == 1 ? throw new IOException("full") : Task.CompletedTask,
+        });
 
         await Assert.ThrowsAsync<IOException>(() => worker.HandleAsync((_, _) => Task.CompletedTask, _deadline.Token));
         await Assert.ThrowsAsync<IOException>(() => worker.DisposeAsync().AsTask());
 
-        Assert.Equal(3, (await JobsAsync("unsaved")).Waiting);
+        Assert.Equal(3, (await JobsAsync(queue)).Waiting);
     }
 
     [Fact]
