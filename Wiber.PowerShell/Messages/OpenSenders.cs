@@ -28,7 +28,7 @@ internal static class OpenSenders
         }
     }
 
-    /// <summary>Waits until all earlier messages of the session are acknowledged. Throws if any has failed since the previous call.</summary>
+    /// <summary>Waits until all earlier messages of the session are acknowledged. Throws if any has failed.</summary>
     public static async Task FlushAsync(Guid session, CancellationToken cancellationToken)
     {
         SendLane[] lanes;
@@ -38,7 +38,7 @@ internal static class OpenSenders
         }
 
         await Task.WhenAll(lanes.Select(lane => lane.FlushAsync(cancellationToken))).ConfigureAwait(false);
-        Exception? refusal = lanes.Select(lane => lane.TakeRefusal()).OfType<Exception>().FirstOrDefault();
+        Exception? refusal = lanes.Select(lane => lane.Refusal).OfType<Exception>().FirstOrDefault();
         if (refusal is WiberApiException { IsTransient: true })
         {
             // The consumer would retry its commit after a transient error, although the message is not sent again.

@@ -27,8 +27,8 @@ namespace Wiber.PowerShell.Messages;
 /// and only messages with the same key keep their order. Without -Wait, it returns when the queue has no message for it.
 ///
 /// If every later command finishes one message before it takes the next, as ForEach-Object and Send-WiberMessage do, the messages are
-/// committed as they finish, in a group about once a second. Otherwise they are committed when the whole pipeline has ended without an
-/// error, which rules out -Queue and an endless -Wait. An error, a skipped action or Ctrl+C stops the cmdlet, and the uncommitted
+/// committed as they finish (with -Group, about once a second). Otherwise they are committed when the whole pipeline has ended without
+/// an error, which rules out -Queue and an endless -Wait. An error, a skipped action or Ctrl+C stops the cmdlet, and the uncommitted
 /// messages are redelivered. Inside a script block, an exit code is not an error, so write ./work.ps1 || $(throw 'failed').
 ///
 /// To receive messages into a variable, parentheses or a foreach statement, add -ManualCommit and call Commit() on each one, or add

@@ -57,14 +57,14 @@ internal sealed class SendLane : IAsyncDisposable
 
     public long DuplicateCount => Interlocked.Read(ref _duplicates);
 
+    /// <summary>The first rejection, or null. It fails every later commit, because any of them may include its message.</summary>
+    public Exception? Refusal => Volatile.Read(ref _refusal);
+
     /// <summary>Counts a message that is about to be queued, and returns how many earlier ones have no result yet.</summary>
     public int NoteQueued() => Interlocked.Increment(ref _pending) - 1;
 
     /// <summary>Records a rejection, so that a consumer group of this session does not commit past the message.</summary>
     public void NoteRefusal(Exception refusal) => Interlocked.CompareExchange(ref _refusal, refusal, null);
-
-    /// <summary>Returns the first rejection since the previous call, or null.</summary>
-    public Exception? TakeRefusal() => Interlocked.Exchange(ref _refusal, null);
 
     /// <summary>Takes the oldest result.</summary>
     public bool TryTake(out SendOutcome outcome) => _outcomes.TryDequeue(out outcome);

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Diagnostics;
 using System.Management.Automation;
 using Wiber.Client;
@@ -268,6 +269,9 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
         {
             // With -ErrorAction Stop, the error becomes an exception, which PowerShell discards in Dispose.
             Host.UI?.WriteErrorLine(TerminalText.EscapeLines($"{MyInvocation.MyCommand.Name}: {error.Message}"));
+
+            // An enclosing consumer looks for errors there before it commits.
+            (GetVariableValue("global:Error") as IList)?.Insert(0, new ErrorRecord(error, failure.Id, failure.Category, null));
         }
     }
 

@@ -97,25 +97,26 @@ Describe 'A member' {
         (Receive-Committed strict-source -Group strict).Payload | Should -Contain 'far too long'
     }
 
-    It 'does not commit a rejected send with the next manual commit' {
+    It 'does not commit a rejected send with a repeated or later manual commit' {
         New-WiberTopic tiny -MessageBytesMax 3 | Out-Null
         'one', 'far too long', 'two' | Send-WiberMessage manual-source
         Receive-WiberMessage manual-source -Group manual-copy -ManualCommit |
-            ForEach-Object { $_.Payload; try { $_.Commit() } catch { Write-Verbose "$_" } } |
+            ForEach-Object { $message = $_; $_.Payload; foreach ($try in 1, 2) { try { $message.Commit() } catch { Write-Verbose "$_" } } } |
             Send-WiberMessage tiny -ErrorAction Ignore
         (Receive-Committed manual-source -Group manual-copy).Payload | Should -Be 'far too long', 'two'
     }
 
-    It 'does not commit a message whose rejected send was abandoned by continue' {
-        New-WiberTopic abandoned -MessageBytesMax 3 | Out-Null
-        Send-WiberMessage abandoned-source 'far too long'
+    It 'does not commit a message whose rejected send was abandoned by continue, with -ErrorAction <_>' -ForEach Continue, Stop {
+        $action = $_
+        New-WiberTopic "abandoned-$action" -MessageBytesMax 3 | Out-Null
+        Send-WiberMessage "source-$action" 'far too long'
         {
-            Receive-WiberMessage abandoned-source -Group abandoning | ForEach-Object {
+            Receive-WiberMessage "source-$action" -Group "abandoning-$action" | ForEach-Object {
                 $text = $_.Payload
-                foreach ($once in 1) { & { $text; continue } | Send-WiberMessage abandoned -ErrorAction Continue 2> $null }
+                foreach ($once in 1) { & { $text; continue } | Send-WiberMessage "abandoned-$action" -ErrorAction $action 2> $null }
             }
         } | Should -Throw -ErrorId 'NotCommitted,*'
-        (Receive-Committed abandoned-source -Group abandoning).Payload | Should -Be 'far too long'
+        (Receive-Committed "source-$action" -Group "abandoning-$action").Payload | Should -Be 'far too long'
     }
 
     It 'finishes the jobs whose rejected sends the script catches' {
