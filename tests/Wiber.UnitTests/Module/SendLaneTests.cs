@@ -133,8 +133,9 @@ public sealed class SendLaneTests
         TryAdd(lane, "bad");
 
         await Assert.ThrowsAsync<WiberApiException>(() => OpenSenders.FlushAsync(session, CancellationToken.None).WaitAsync(Patience));
-        await OpenSenders.FlushAsync(session, CancellationToken.None).WaitAsync(Patience);
+        await Assert.ThrowsAsync<WiberApiException>(() => OpenSenders.FlushAsync(session, CancellationToken.None).WaitAsync(Patience));
         OpenSenders.Remove(lane);
+        await OpenSenders.FlushAsync(session, CancellationToken.None).WaitAsync(Patience);
     }
 
     [Fact]
