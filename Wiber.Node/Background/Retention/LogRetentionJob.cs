@@ -1,4 +1,3 @@
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Raft;
 
@@ -13,21 +12,11 @@ internal sealed class LogRetentionJob(RetentionParts parts) : IBackgroundTask
     {
         if (!parts.IsLeader)
         {
-            yield break;
+            return [];
         }
 
         RetentionLimits limits = parts.Limits();
         LogIndex sealedThrough = parts.SealedThrough;
-        for (int left = BrokerLimits.PartitionsMax;
-            left > 0 && parts.KeepConfirmed(parts.Broker.PlanLogRetention(limits, parts.Ages.FindExpired, sealedThrough)) is { } trim;
-            left -= BrokerLimits.PartitionsPerTrim)
-        {
-            var batch = ProposalBatch.Of(trim);
-            yield return batch;
-            if (!batch.IsApplied || trim.Beginnings.Count < BrokerLimits.PartitionsPerTrim)
-            {
-                yield break;
-            }
-        }
+        return parts.Trim(() => parts.Broker.PlanLogRetention(limits, parts.Ages.FindExpired, sealedThrough));
     }
 }

@@ -2,6 +2,7 @@ using Wiber.Node.Background.Backups;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Background.Jobs.Legacy;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.StateMachine;
@@ -54,11 +55,28 @@ internal sealed record RetentionParts(
     /// <summary>The last entry before the active segment.</summary>
     public LogIndex SealedThrough => Log.Segments[^1].First.Previous;
 
-    /// <summary>A trim deletes messages on every node, so it must not rest on this node's state alone.</summary>
-    public TrimPartitions? KeepConfirmed(TrimPartitions? trim) =>
-        trim?.Beginnings.Where(each => IsTopicConfirmed(each.Topic)).ToArray() is [_, ..] confirmed
-            ? Broker.Jobs.Shorten(trim with { Beginnings = confirmed, IsForLimits = true })
-            : null;
+    /// <summary>On the leader, proposes a planned trim, and plans again while one entry has not covered it.</summary>
+    public IEnumerable<ProposalBatch> Trim(Func<TrimPartitions?> plan)
+    {
+        TrimPartitions? previous = null;
+        for (int left = BrokerLimits.PartitionsMax; left > 0 && IsLeader && plan() is { } planned; left -= BrokerLimits.PartitionsPerTrim)
+        {
+            // A trim deletes messages on every node, so it must not rest on this node's state alone.
+            PartitionBeginning[] confirmed = [.. planned.Beginnings.Where(each => IsTopicConfirmed(each.Topic))];
+            TrimPartitions trim = Broker.Jobs.Shorten(planned with { Beginnings = confirmed, IsForLimits = true });
+            if (confirmed.Length == 0 || previous?.Beginnings.SequenceEqual(trim.Beginnings) == true)
+            {
+                yield break;
+            }
+
+            var batch = ProposalBatch.Of(previous = trim);
+            yield return batch;
+            if (!batch.IsApplied || (confirmed.Length < BrokerLimits.PartitionsPerTrim && trim.Beginnings.SequenceEqual(confirmed)))
+            {
+                yield break;
+            }
+        }
+    }
 
     /// <summary>The jobs must run in one <see cref="JobLane"/>, because <see cref="Ages"/> is not thread-safe.</summary>
     public IBackgroundTask[] CreateJobs() =>

@@ -36,7 +36,10 @@ internal sealed partial class JobQueries
     {
         // Each queue has a budget of its own, so that one queue cannot keep the trim from advancing.
         var spent = new Dictionary<ConsumerGroup, int>();
-        int writeCost = Table.Bounds.RowsReadPerEntry / Table.Bounds.RowsPerEntry;
+
+        // Each row is read here, and twice when the entry is applied, so a trim passes fewer rows than other entries may read.
+        const int WriteCost = 4;
+        int budget = WriteCost * Table.Bounds.RowsPerEntry;
 
         long FindCut(ConsumerGroup group, TopicPartition partition, long to)
         {
@@ -44,12 +47,12 @@ internal sealed partial class JobQueries
             IEnumerable<JobSpan> rows = group.Queue!.FindRows(partition.Topic)?.List(new JobId(partition, next), JobRows.All) ?? [];
             foreach (JobSpan row in rows.TakeWhile(row => row.Id.Offset < to))
             {
-                if (spent.GetValueOrDefault(group) >= Table.Bounds.RowsReadPerEntry)
+                if (spent.GetValueOrDefault(group) >= budget)
                 {
                     return Math.Min(next, to);
                 }
 
-                (spent[group], next) = (spent.GetValueOrDefault(group) + (row.Id.Offset > next ? writeCost : 1), row.End);
+                (spent[group], next) = (spent.GetValueOrDefault(group) + (row.Id.Offset > next ? WriteCost : 1), row.End);
             }
 
             return to;

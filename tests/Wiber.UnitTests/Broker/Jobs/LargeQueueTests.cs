@@ -42,6 +42,21 @@ public sealed class LargeQueueTests : IDisposable
         Assert.Equal((0, Jobs), (_bench.Counts.Waiting, _bench.Counts.Totals.Expired));
     }
 
+    [Fact]
+    public void One_entry_of_a_trim_passes_four_times_the_rows_that_it_may_write()
+    {
+        using var bench = new JobBench(rowsPerEntry: 2);
+        bench.Start("first");
+        for (int i = 1; i < 40; i++)
+        {
+            bench.Start($"{i}", delayMs: 60_000);
+        }
+
+        TrimPartitions part = bench.Node.Broker.Jobs.Shorten(new TrimPartitions([new(bench.Topic.Number, 0, 40)]));
+
+        Assert.InRange(part.Beginnings[0].FirstOffset, 2, 9);
+    }
+
     [Theory]
     [InlineData(ClusterVersion.JobRows, 4)]
     [InlineData(ClusterVersion.Newest, 2)]
