@@ -17,7 +17,7 @@ public sealed class KilledUpgradeTests
 {
     private const int NewestClusterVersion = 10;
 
-    public static TheoryData<int> Versions => [1, 2, 3, 4, 5, 6, 7, 8, 9];
+    public static TheoryData<int> Versions => [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
 
     public static TheoryData<int, string, string> Pairs()
     {

@@ -21,7 +21,7 @@ namespace Wiber.ClusterTests;
 /// <c>0.4.0</c> is of commit 1d6b129. <c>version-6</c> is of commit 32de74f3. <c>version-7</c> has a declared queue.
 /// <c>0.6.0</c> is of commit ae5bad7, and has a job in every state. <c>0.7.0</c> is of commit 17863f1, and has runs.
 /// <c>version-9</c> has runs with generations, and <c>0.8.0</c> is of commit a30aa1f6.
-/// <c>version-10</c> differs from it only in its version numbers.
+/// <c>version-10</c> differs from it only in its version numbers. <c>0.9.0</c> is of commit 0659543bd.
 /// </summary>
 public sealed class UpgradeTests
 {
@@ -38,6 +38,7 @@ public sealed class UpgradeTests
     [InlineData("version-9")]
     [InlineData("0.8.0")]
     [InlineData("version-10")]
+    [InlineData("0.9.0")]
     public async Task A_folder_of_an_older_build_opens_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
@@ -66,6 +67,7 @@ public sealed class UpgradeTests
     [InlineData("version-9")]
     [InlineData("0.8.0")]
     [InlineData("version-10")]
+    [InlineData("0.9.0")]
     public async Task A_backup_of_an_older_build_is_restored_with_all_that_is_in_it(string sample)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(prepare: config => RestoreAsync(sample, config));
@@ -258,6 +260,8 @@ public sealed class UpgradeTests
     [InlineData("version-9", true)]
     [InlineData("0.8.0", false)]
     [InlineData("0.8.0", true)]
+    [InlineData("0.9.0", false)]
+    [InlineData("0.9.0", true)]
     public async Task Runs_survive_the_upgrade(string sample, bool fromBackup)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(nodes: 1, prepare: config =>
