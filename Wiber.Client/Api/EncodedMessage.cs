@@ -88,19 +88,20 @@ internal sealed class EncodedMessage(byte[] frame)
 
     private StoredMessageFrame Stored => StoredMessageFrame.Read(frame);
 
-    /// <summary>Searches for an ASCII header name without decoding the message.</summary>
-    public bool HasHeader(string name)
+    /// <summary>Returns the last text of a header with an ASCII name, without decoding the message.</summary>
+    public string? FindHeader(string name)
     {
+        string? text = null;
         MessageHeaderReader headers = Open().Headers;
         while (headers.MoveNext())
         {
-            if (System.Text.Ascii.Equals(headers.Name, name.AsSpan()))
+            if (System.Text.Ascii.Equals(headers.Name, name.AsSpan()) && headers.IsText)
             {
-                return true;
+                text = Text(headers.Value);
             }
         }
 
-        return false;
+        return text;
     }
 
     /// <summary>As <see cref="Message.GetText"/>.</summary>

@@ -357,7 +357,7 @@ public sealed record Message
     internal ReadOnlyMemory<byte> GetStoredPayload() => _encoded?.Payload ?? GetBytes();
 
     /// <summary>The last value of a header that is text; null if there is none. The name must be ASCII.</summary>
-    internal string? FindHeader(string name) => _encoded?.HasHeader(name) == false ? null : Headers?.GetValueOrDefault(name);
+    internal string? FindHeader(string name) => _encoded is null ? Headers?.GetValueOrDefault(name) : _encoded.FindHeader(name);
 }
 
 /// <summary>

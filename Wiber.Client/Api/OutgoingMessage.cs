@@ -201,18 +201,6 @@ public sealed record OutgoingMessage
             : this with { Headers = null, HeaderList = all };
     }
 
-    /// <summary>Returns the message with the <see cref="PayloadTypes"/> of the one that its payload comes from.</summary>
-    internal OutgoingMessage WithTypesOf(OutgoingMessage source)
-    {
-        static IEnumerable<MessageHeader> List(OutgoingMessage message) =>
-            message.HeaderList ?? message.Headers?.Select(header => new MessageHeader(header.Key, header.Value)) ?? [];
-
-        MessageHeader[] all =
-            [.. List(this).Where(each => each.Name != PayloadTypes.Header),
-                .. List(source).Where(each => each.Name == PayloadTypes.Header)];
-        return HeaderList is not null ? this with { HeaderList = all } : this with { Headers = all.Length == 0 ? null : MessageHeader.ToTexts(all) };
-    }
-
     /// <summary>Whether it says when it is to be delivered.</summary>
     internal bool IsDelayed => Delay is not null || DeliverAt is not null;
 

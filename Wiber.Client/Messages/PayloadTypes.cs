@@ -3,7 +3,7 @@ using System.Text.Json;
 namespace Wiber.Client.Messages;
 
 /// <summary>
-/// Describes the values of a job's payload that JSON has no type for, so that the payload itself stays plain JSON. The
+/// Describes the values of a payload that JSON has no type for, so that the payload itself stays plain JSON. The
 /// description is JSON with the payload's structure: a type name for a value, an object for the properties that have a
 /// description, and an array whose last item also describes all later ones. In an object, the empty name has the type of the
 /// object itself.

@@ -38,6 +38,10 @@ internal static class ObjectText
                 string line => line,
                 IDictionary table when expands => Join(table.Keys.Cast<object>().Select(key => Pair($"{key}", table[key]))),
                 ICollection items when expands && depth > 0 => List(items),
+
+                // PowerShell's text of a sequence has all its items, and it may be infinite.
+                not ICollection when LanguagePrimitives.GetEnumerable(value) is { } items =>
+                    expands ? List(items) : "{…}",
                 _ => value.ToString() is var text && expands && IsDefaultText(value, text, callsGetters) && value.Properties.Any()
                     ? Join(value.Properties.Select(each => Pair(each.Name, Read(each))))
                     : text,
@@ -51,9 +55,12 @@ internal static class ObjectText
 
         string Pair(string name, object? item) => $"{name}={Truncate(Describe(item, depth + 1)).ReplaceLineEndings(" ")}";
 
-        string List(ICollection items) =>
-            $"{{{string.Join(", ", items.Cast<object?>().Take(NestedItemsMax).Select(item => Describe(item, depth + 1)))}"
-            + (items.Count > NestedItemsMax ? "…}" : "}");
+        string List(IEnumerable items)
+        {
+            object?[] first = [.. items.Cast<object?>().Take(NestedItemsMax + 1)];
+            string shown = string.Join(", ", first.Take(NestedItemsMax).Select(item => Describe(item, depth + 1)));
+            return first.Length > NestedItemsMax ? $"{{{shown}…}}" : $"{{{shown}}}";
+        }
     }
 
     private static string Truncate(string text) => text.Length <= PropertyCharsMax

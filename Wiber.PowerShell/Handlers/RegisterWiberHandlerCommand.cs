@@ -268,7 +268,7 @@ public sealed class RegisterWiberHandlerCommand : ClusterCommand
     [Alias("ThrottleLimit")]
     public int Parallel { get; set; } = 1;
 
-    /// <summary>Parses text payloads as JSON, even if their sender did not declare a JSON content type. Declared JSON is always parsed.</summary>
+    /// <summary>Parses all text payloads as JSON. Default: declared JSON, and objects and arrays without a content type.</summary>
     [Parameter(ParameterSetName = QueueBlock)]
     [Parameter(ParameterSetName = nameof(Group))]
     [Parameter(ParameterSetName = QueueFile)]

@@ -8,7 +8,6 @@ using Wiber.Client.Publishing;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
-using Wiber.PowerShell.Handlers;
 using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
 
@@ -51,8 +50,6 @@ namespace Wiber.PowerShell.Jobs;
 [OutputType(typeof(WiberJob))]
 public sealed class StartWiberJobCommand : ClusterCommand
 {
-    private const int PreviewCharsMax = 60;
-
     private static readonly string[] PartParameters = [nameof(Id), nameof(Key), nameof(Delay), nameof(At)];
 
     /// <summary>How long started jobs are collected, so that one request reads them all.</summary>
@@ -66,7 +63,6 @@ public sealed class StartWiberJobCommand : ClusterCommand
     private SendLanes? _lanes;
     private SendLane? _lane;
     private long _lastWrite;
-    private long _count;
     private bool _hasJob;
 
     /// <summary>Specifies a queue that New-WiberQueue has declared.</summary>
@@ -165,7 +161,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
 
     internal override void ProcessInput() => Guard(InputObject, () =>
     {
-        var item = new Item(++_count, InputObject);
+        var item = new PipedInput(InputNumber, InputObject);
         if (_lane is not { } lane || CreateMessage(lane, item) is not { } job)
         {
             return;
@@ -246,7 +242,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
         : throw CommandException.InvalidArgument(
             "-After cannot be combined with -Parent, -Delay or -At", "Specify only one of them.");
 
-    private OutgoingMessage? CreateMessage(SendLane lane, Item item)
+    private OutgoingMessage? CreateMessage(SendLane lane, PipedInput item)
     {
         if (MyInvocation.ExpectingInput && Argument.Base(InputObject) is string line && string.IsNullOrWhiteSpace(line))
         {
@@ -285,27 +281,9 @@ public sealed class StartWiberJobCommand : ClusterCommand
         catch (CommandException rejection)
         {
             lane.NoteRefusal(rejection);
-            throw Name(item, rejection);
+            Reject(item, rejection);
+            return null;
         }
-    }
-
-    /// <summary>PowerShell's default error view does not show the target object.</summary>
-    private Exception Name(Item item, Exception error)
-    {
-        if (!MyInvocation.ExpectingInput)
-        {
-            return error;
-        }
-
-        string text = JobError.TakeStart(ObjectText.Of(item.Input), PreviewCharsMax).ReplaceLineEndings(" ");
-        string prefix = $"input {item.Number}{(text.Length == 0 ? "" : $" ({text})")}: ";
-        return error switch
-        {
-            CommandException own => new CommandException(own.Failure, prefix + own.Message, own.Target, own.InnerException),
-            WiberApiException rejection =>
-                new WiberApiException(rejection.Code, rejection.Status, prefix + rejection.Detail, rejection),
-            _ => error,
-        };
     }
 
     /// <summary>Ends the pipeline if the queue is unknown. A start checks that itself, so this is for when none has succeeded.</summary>
@@ -350,8 +328,7 @@ public sealed class StartWiberJobCommand : ClusterCommand
                     RequireQueue(Connect().Client);
                 }
 
-                var item = (Item)outcome.Input!;
-                Guard(item.Input, () => throw Name(item, SendWiberMessageCommand.Refused(outcome.Error!)));
+                Reject((PipedInput)outcome.Input!, SendWiberMessageCommand.Refused(outcome.Error!));
             }
         }
 
@@ -382,7 +359,4 @@ public sealed class StartWiberJobCommand : ClusterCommand
             throw _lanes!.AddTally(error);
         }
     }
-
-    /// <summary>An object of the pipeline, numbered from 1.</summary>
-    private sealed record Item(long Number, object? Input);
 }

@@ -215,7 +215,7 @@ public abstract class MessageReadCommand : ClusterCommand
     public ReadConsistency Consistency { get; set; } = ReadConsistency.Linearizable;
 
     /// <summary>
-    /// Parses text payloads as JSON, even if their sender did not declare a JSON content type. Declared JSON is always parsed.
+    /// Parses all text payloads as JSON. Default: declared JSON, and objects and arrays without a content type.
     /// </summary>
     [Parameter]
     public SwitchParameter AsJson { get; set; }

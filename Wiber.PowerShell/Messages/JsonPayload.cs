@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Globalization;
 using System.Management.Automation;
+using Wiber.Client.Api;
 
 namespace Wiber.PowerShell.Messages;
 
@@ -11,8 +12,8 @@ namespace Wiber.PowerShell.Messages;
 [TypeConverter(typeof(Converter))]
 internal sealed class JsonPayload : ICloneable
 {
-    /// <summary>The stored text, if this is a whole payload. It is not public, because PowerShell would list it as a property.</summary>
-    internal string? Source { get; set; }
+    /// <summary>The message, if this is its whole payload. It is not public, because PowerShell would list it as a property.</summary>
+    internal Message? Source { get; set; }
 
     public override string ToString() => JsonText.Of(PSObject.AsPSObject(this));
 

@@ -4,6 +4,7 @@ using System.Management.Automation;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
+using Wiber.Client.Api;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Messages;
@@ -14,7 +15,7 @@ internal static class JsonText
     private static readonly PSCodeMethod Method = new(nameof(ToString), ((Func<PSObject, string>)Of).Method);
 
     /// <summary>An unchanged payload keeps its white space and escapes, so that an export has the stored bytes.</summary>
-    private static readonly ConditionalWeakTable<object, string> Sources = [];
+    private static readonly ConditionalWeakTable<object, Message> Sources = [];
 
     public static PSObject Attach(PSObject value)
     {
@@ -22,16 +23,16 @@ internal static class JsonText
         return value;
     }
 
-    /// <summary>Records the text of a whole payload.</summary>
-    public static object? AttachSource(object? payload, string text)
+    /// <summary>Records the message of a whole payload.</summary>
+    public static object? AttachSource(object? payload, Message source)
     {
         if (Argument.Base(payload) is JsonPayload custom)
         {
-            custom.Source = text;
+            custom.Source = source;
         }
         else if (Argument.Base(payload) is ICollection collection)
         {
-            Sources.Add(collection, text);
+            Sources.Add(collection, source);
         }
 
         return payload;
@@ -41,8 +42,8 @@ internal static class JsonText
     {
         object plain = value.BaseObject is PSCustomObject ? value : value.BaseObject;
         string current = Write(plain);
-        string? source = (plain as JsonPayload)?.Source;
-        if ((source is null && !Sources.TryGetValue(plain, out source)) || source == current)
+        Message? message = (plain as JsonPayload)?.Source ?? (Sources.TryGetValue(plain, out Message? found) ? found : null);
+        if (message?.GetText() is not { } source || source == current)
         {
             return current;
         }
@@ -65,11 +66,13 @@ internal sealed class InvalidJson(string text, string reason) : DynamicObject
 
     internal string Problem => $"the payload cannot be read as JSON: {reason.TrimEnd('.')}";
 
+    internal string Rejection => $"{Problem}. To read it anyway, call GetText() on the message";
+
     public override bool TryGetMember(GetMemberBinder binder, out object? result) => throw Error();
 
     public override bool TryGetIndex(GetIndexBinder binder, object[] indexes, out object? result) => throw Error();
 
     public override string ToString() => text;
 
-    private InvalidDataException Error() => new($"{Problem}. To read it anyway, call GetText() on the message");
+    private InvalidDataException Error() => new(Rejection);
 }

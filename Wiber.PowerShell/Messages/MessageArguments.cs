@@ -2,9 +2,7 @@ using System.Collections;
 using System.Collections.ObjectModel;
 using System.Management.Automation;
 using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Errors;
-using Wiber.PowerShell.Handlers;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Messages;
@@ -16,8 +14,6 @@ namespace Wiber.PowerShell.Messages;
 /// </summary>
 internal sealed class MessageArguments
 {
-    private const int ShownCharsMax = 200;
-
     /// <summary>The fields for which any text is valid, so that the name of a property would pass as their value.</summary>
     private static readonly string[] TextFields = [nameof(Message.Key), nameof(Message.Id), nameof(Message.Sender), nameof(Message.Recipient)];
 
@@ -37,6 +33,8 @@ internal sealed class MessageArguments
     }
 
     public static MessageArguments None { get; } = new(new Dictionary<string, object?>());
+
+    public bool IsEmpty => _given.Count == 0;
 
     /// <summary>The parameters that were given a script block.</summary>
     public IReadOnlyList<string> Scripts { get; }
@@ -75,6 +73,11 @@ internal sealed class MessageArguments
     /// <exception cref="CommandException">A script block failed or returned no value, or a constant names a property.</exception>
     public MessageArguments For(object? input)
     {
+        if (IsEmpty)
+        {
+            return this;
+        }
+
         foreach (string field in TextFields)
         {
             if (Argument.Base(_given.GetValueOrDefault(field)) is string { Length: > 0 } name && HasProperty(input, name))
@@ -105,6 +108,7 @@ internal sealed class MessageArguments
     {
         IDictionary table => table.Keys.OfType<string>().Contains(name, StringComparer.OrdinalIgnoreCase),
         null or ValueType or IEnumerable => false,
+        WiberMessage message when Argument.Base(message.Payload) is JsonPayload && HasProperty(message.Payload, name) => true,
         _ => PSObject.AsPSObject(input).Properties[name] is not null,
     };
 
@@ -112,7 +116,7 @@ internal sealed class MessageArguments
     private static bool IsTooMany(string parameter, object? value) =>
         parameter is not (MessageTemplate.PayloadParameter or nameof(Message.Headers))
         && Argument.Base(value) is IEnumerable and not (string or IDictionary) and var list
-        && !(parameter == nameof(Message.Key) && PayloadWriter.FindBytes(list) is not null);
+        && !(parameter == nameof(Message.Key) && PayloadWriter.CopyBytes(list) is not null);
 
     private static object? Run(string parameter, ScriptBlock script, object? input)
     {
@@ -132,17 +136,16 @@ internal sealed class MessageArguments
 
         if (given is [] or [null] && parameter != nameof(Message.Headers))
         {
-            MessageTemplate.RequireColumns(MessageRow.Of(input)?.OnlyColumn, input, $"correct -{parameter}");
+            MessageTemplate.RequireColumns(MessageRow.Of(input, new PropertyLister()), input);
         }
 
         return given switch
         {
             // PowerShell enumerates a list, so an empty one is no output.
             [] when parameter == nameof(Message.Headers) => null,
-            [{ BaseObject: "" } empty] when parameter == MessageTemplate.PayloadParameter => empty,
-            [] or [null] or [{ BaseObject: "" }] => throw CommandException.InvalidArgument(
-                $"-{parameter} {{{script}}} returned no value for {JobError.TakeStart(ObjectText.Of(input), ShownCharsMax)}; check the "
-                + "property name, or return a default for such objects",
+            [{ BaseObject: "" or DBNull } empty] when parameter == MessageTemplate.PayloadParameter => empty,
+            [] or [null] or [{ BaseObject: "" or DBNull }] => throw CommandException.InvalidArgument(
+                $"-{parameter} {{{script}}} returned no value; check the property name, or return a default for such objects",
                 $"To send objects without -{parameter}, pipe them to another call.",
                 input),
             [var one] when parameter != MessageTemplate.PayloadParameter || one.BaseObject is not byte => one,

@@ -15,8 +15,14 @@ internal static class MessageEdits
     public static Message Apply(WiberMessage message)
     {
         Message stored = message.Stored;
-        OutgoingMessage parts = MessageTemplate.ReadParts(MessageRow.Of(message), MessageArguments.None);
-        Message edited = ApplyPayload(message);
+        OutgoingMessage parts = MessageTemplate.ReadParts(MessageRow.Of(message, new PropertyLister()), MessageArguments.None);
+        Message edited = stored;
+        if (WriteNewPayload(message) is { } written)
+        {
+            edited = WithPayload(stored, written);
+            parts = TypesHeader.Set(parts, TypesHeader.Find(written));
+        }
+
         return HasSameParts(parts, stored) ? edited : edited with
         {
             Id = null,
@@ -31,29 +37,8 @@ internal static class MessageEdits
     }
 
     /// <summary>Like <see cref="Apply"/>, but only for the payload.</summary>
-    public static Message ApplyPayload(WiberMessage message)
-    {
-        if (!HasNewPayload(message, out object? payload))
-        {
-            return message.Stored;
-        }
-
-        OutgoingMessage written = new MessageTemplate(new PayloadWriter(asJson: false)).ReplacePayload(
-            new OutgoingMessage { Payload = default, ContentType = message.ContentType }, payload ?? DBNull.Value, keepsType: false);
-        ReadOnlySpan<byte> bytes = written.Payload.Span;
-        bool isJson = PayloadForm.IsJson(written.ContentType);
-        bool isBinary = !isJson && !PayloadForm.IsText(written.ContentType);
-        return message.Stored with
-        {
-            Id = null,
-            ContentType = written.ContentType,
-            IsPayloadNull = written.IsPayloadNull,
-            Encoding = isBinary ? "base64" : null,
-            Payload = isJson
-                ? JsonSerializer.Deserialize<JsonElement>(bytes)
-                : JsonSerializer.SerializeToElement(isBinary ? Convert.ToBase64String(bytes) : Encoding.UTF8.GetString(bytes)),
-        };
-    }
+    public static Message ApplyPayload(WiberMessage message) =>
+        WriteNewPayload(message) is { } written ? WithPayload(message.Stored, written) : message.Stored;
 
     /// <summary>Whether a script has changed the payload. This does not parse a payload that no script has read.</summary>
     public static bool HasNewPayload(WiberMessage message, out object? payload)
@@ -112,16 +97,45 @@ internal static class MessageEdits
                 && AreEqual(new WiberHeader(pair.First).Value, new WiberHeader(pair.Second).Value));
     }
 
+    /// <summary>Returns null if the payload is unchanged.</summary>
+    private static OutgoingMessage? WriteNewPayload(WiberMessage message)
+    {
+        if (!HasNewPayload(message, out object? payload))
+        {
+            return null;
+        }
+
+        var template = new MessageTemplate(new PayloadWriter(asJson: false));
+        return template.ReplacePayload(
+            new OutgoingMessage { Payload = default, ContentType = message.ContentType }, payload ?? DBNull.Value, keepsType: false);
+    }
+
+    private static Message WithPayload(Message stored, OutgoingMessage written)
+    {
+        ReadOnlySpan<byte> bytes = written.Payload.Span;
+        bool isJson = PayloadForm.IsJson(written.ContentType);
+        bool isBinary = !isJson && !PayloadForm.IsText(written.ContentType);
+        return stored with
+        {
+            Id = null,
+            ContentType = written.ContentType,
+            IsPayloadNull = written.IsPayloadNull,
+            Encoding = isBinary ? "base64" : null,
+            Payload = isJson
+                ? JsonSerializer.Deserialize<JsonElement>(bytes)
+                : JsonSerializer.SerializeToElement(isBinary ? Convert.ToBase64String(bytes) : Encoding.UTF8.GetString(bytes)),
+        };
+    }
+
     private static bool AreEqual(object? value, object? received) => (Argument.Base(value), Argument.Base(received)) switch
     {
         (null, _) => received is null,
-        _ when value is JsonString { IsEdited: true } => false,
         (InvalidJson invalid, InvalidJson other) => invalid.ToString() == other.ToString(),
-        ({ } plain, byte[] bytes) => PayloadWriter.FindBytes(plain)?.AsSpan().SequenceEqual(bytes) is true,
+        ({ } plain, byte[] bytes) => PayloadWriter.CopyBytes(plain)?.AsSpan().SequenceEqual(bytes) is true,
         (PSCustomObject or JsonPayload, PSCustomObject or JsonPayload) =>
             AreEqual(Flatten(PSObject.AsPSObject(value)), Flatten(PSObject.AsPSObject(received))),
         (IDictionary table, IDictionary other) =>
-            AreEqual(table.Keys, other.Keys) && AreEqual(table.Values, other.Values) && !AddedProperties.Of(table).Any(),
+            AreEqual(table.Keys, other.Keys) && AreEqual(table.Values, other.Values) && AddedProperties.Of(table) is [],
         (ICollection list and not IDictionary, ICollection other and not IDictionary) =>
             list.Count == other.Count && list.Cast<object?>().Zip(other.Cast<object?>(), AreEqual).All(isEqual => isEqual),
         ({ } plain, var other) => plain.Equals(other),

@@ -1,6 +1,6 @@
+using System.Buffers;
 using System.Collections;
 using System.Management.Automation;
-using System.Text.RegularExpressions;
 using Wiber.Client.Api;
 using Wiber.PowerShell.Parameters;
 
@@ -10,9 +10,11 @@ namespace Wiber.PowerShell.Messages;
 /// An object with properties: one that says itself what goes with its payload, such as a message or a row of a table with a column
 /// Payload, or one that is a payload as a whole. In the header of a table people also write "Content-Type" and "Key ".
 /// </summary>
-internal sealed partial class MessageRow
+internal sealed class MessageRow
 {
     private const string PayloadName = "Payload";
+
+    private static readonly SearchValues<char> Separators = SearchValues.Create(" \t\r\n\u00A0_-");
 
     /// <summary>What a message takes from an object.</summary>
     private static readonly HashSet<string> Parts = new(StringComparer.OrdinalIgnoreCase)
@@ -49,22 +51,22 @@ internal sealed partial class MessageRow
 
     private readonly PSObject _whole;
 
-    /// <summary>The properties of a custom object, such as a row of a table; null for another one, which may have costly ones.</summary>
-    private readonly (string Name, PSPropertyInfo Property)[]? _cells;
+    /// <summary>For each of the <see cref="Properties"/>, its name, or that of the field which it spells with separators.</summary>
+    private readonly string[]? _names;
 
-    private MessageRow(PSObject whole)
+    private MessageRow(PSObject whole, PropertyLister lister)
     {
         _whole = whole;
         if (whole.BaseObject is PSCustomObject)
         {
-            Properties = ObjectWriter.ListProperties(whole);
-            _cells = Array.ConvertAll(Properties, property => (property.Name, property));
-            for (int i = 0; i < _cells.Length; i++)
+            Properties = lister.List(whole);
+            _names = Array.ConvertAll(Properties, property => property.Name);
+            for (int i = 0; i < _names.Length; i++)
             {
                 // Names that differ only in their spelling must not merge.
-                if (FindPart(_cells[i].Name) is { } part && whole.Properties[part] is null && !Has(part))
+                if (FindPart(_names[i]) is { } part && !Has(part))
                 {
-                    _cells[i].Name = part;
+                    _names[i] = part;
                 }
             }
         }
@@ -73,7 +75,7 @@ internal sealed partial class MessageRow
         HasPayload = whole.BaseObject is not Jobs.WiberJob && Find(PayloadName) is not null;
     }
 
-    /// <summary>The properties of a custom object, otherwise null. Listing them is the most expensive part of sending it.</summary>
+    /// <summary>The properties of a custom object, otherwise null, because those of other objects can be costly.</summary>
     public PSPropertyInfo[]? Properties { get; }
 
     /// <summary>True if it says what is its payload; else it is the payload.</summary>
@@ -92,7 +94,7 @@ internal sealed partial class MessageRow
         ?? (HasPayload ? Argument.Base(this[nameof(Message.HeaderList)]) as HeaderCollection : null)?.Original;
 
     /// <summary>Whether this is a message after Select-Object * or an export, which repeats its payload and its headers.</summary>
-    public bool IsFullCopy => _cells is not null && Has(nameof(WiberMessage.HybridTime)) && Has(nameof(WiberMessage.ReplyBefore));
+    public bool IsFullCopy => _names is not null && Has(nameof(WiberMessage.HybridTime)) && Has(nameof(WiberMessage.ReplyBefore));
 
     /// <summary>True for an empty line of a table with payloads.</summary>
     public bool IsEmptyLine => HasPayload && IsBlank && Argument.Base(Payload) is "";
@@ -102,19 +104,22 @@ internal sealed partial class MessageRow
 
     /// <summary>Whether it is a row whose cells have at most white space. An object that has only nulls is not a row of text.</summary>
     public bool HasOnlyBlankCells => Properties is not null
-        && Properties.All(cell => Argument.Base(cell.Value) is var value && (value is null || (value is string text && text.Trim() == "")))
-        && Properties.Any(cell => cell.Value is not null);
+        && Array.TrueForAll(Properties, cell => Argument.Base(cell.Value) is var value && (value is null || (value is string text && text.AsSpan().IsWhiteSpace())))
+        && Array.Exists(Properties, cell => cell.Value is not null);
 
-    /// <summary>The name of a single column of text; null if there are more, or it is something else.</summary>
-    public string? OnlyColumn => Properties is [{ Value: null or string } only] ? only.Name : null;
+    /// <summary>The name of a single column of text that was not chosen with Select-Object, otherwise null.</summary>
+    public string? OnlyColumn =>
+        Properties is [{ Value: null or string } only] && !_whole.TypeNames.Any(name => name.StartsWith("Selected.", StringComparison.Ordinal))
+            ? only.Name
+            : null;
 
     /// <summary>A part of the message. An empty cell says nothing.</summary>
     public object? this[string name] =>
-        Find(name)?.Value is { } value && !(_cells is not null && Argument.Base(value) is "") ? value : null;
+        Find(name)?.Value is { } value && !(_names is not null && Argument.Base(value) is "") ? value : null;
 
     /// <summary>The properties of an object; null for what has none that matter: texts, numbers, lists.</summary>
-    public static MessageRow? Of(object? input) =>
-        Argument.Base(input) is null or string or ValueType or IEnumerable ? null : new MessageRow(PSObject.AsPSObject(input));
+    public static MessageRow? Of(object? input, PropertyLister lister) =>
+        Scalars.Unwrap(input) is null or string or ValueType or IEnumerable ? null : new MessageRow(PSObject.AsPSObject(input), lister);
 
     /// <summary>Returns the properties that are neither a field nor, in a copy of a stored message, its position.</summary>
     /// <param name="topic">The destination. A Topic property that names another one is data.</param>
@@ -125,7 +130,7 @@ internal sealed partial class MessageRow
             return AddedProperties.Of(_whole).Select(property => property.Name).Where(name => !Parts.Contains(name));
         }
 
-        IEnumerable<string> names = _cells?.Select(cell => cell.Name) ?? _whole.Properties.Select(property => property.Name);
+        IEnumerable<string> names = _names ?? _whole.Properties.Select(property => property.Name);
         if ((Has(nameof(Message.Topic)) && Has(nameof(Message.Offset)))
             || _whole.TypeNames[0].Contains($"Selected.{typeof(WiberMessage).Namespace}.Wiber", StringComparison.Ordinal))
         {
@@ -144,23 +149,30 @@ internal sealed partial class MessageRow
     /// <summary>The part that a name means with spaces and hyphens; null if it means none.</summary>
     private static string? FindPart(string written)
     {
-        string plain = Separators().Replace(written, "");
-        return plain.Length < written.Length && Parts.Contains(plain) ? plain : null;
-    }
+        if (!written.AsSpan().ContainsAny(Separators))
+        {
+            return null;
+        }
 
-    [GeneratedRegex(@"[\s_-]")]
-    private static partial Regex Separators();
+        string plain = string.Concat(written.Where(each => !Separators.Contains(each)));
+        return Parts.Contains(plain) ? plain : null;
+    }
 
     private PSPropertyInfo? Find(string name)
     {
-        foreach ((string cell, PSPropertyInfo property) in _cells ?? [])
+        if (_names is null)
         {
-            if (cell.Equals(name, StringComparison.OrdinalIgnoreCase))
+            return _whole.Properties[name];
+        }
+
+        for (int i = 0; i < _names.Length; i++)
+        {
+            if (_names[i].Equals(name, StringComparison.OrdinalIgnoreCase))
             {
-                return property;
+                return Properties![i];
             }
         }
 
-        return _cells is null ? _whole.Properties[name] : null;
+        return null;
     }
 }

@@ -29,14 +29,22 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
         ConditionArgument.Parameter,
     ];
 
+    private static readonly OutgoingMessage NoParts = new() { Payload = default };
+
     /// <summary>Whether the objects come from a pipeline, which may have read them from a file.</summary>
     public bool IsPiped { get; init; }
+
+    /// <inheritdoc cref="MessageRow.Of"/>
+    public MessageRow? ReadRow(object? input) => MessageRow.Of(input, payloads.Lister);
+
+    /// <summary>Whether it is an empty row of a table, as a spreadsheet saves for formatted cells.</summary>
+    public bool IsEmpty(MessageRow? row) => row is not null && (row.HasPayload ? row.IsEmptyLine : IsPiped && row.HasOnlyBlankCells);
 
     /// <summary>
     /// Makes a message: of a message a copy, of an object with a property Payload what its properties say, else of a payload.
     /// </summary>
     /// <param name="input">The object.</param>
-    /// <param name="row">The result of <see cref="MessageRow.Of"/> for the object.</param>
+    /// <param name="row">The result of <see cref="ReadRow"/> for the object.</param>
     /// <param name="given">What was given for parts of it; that goes before what the object says.</param>
     /// <param name="topic">The destination, or null if the command has no such parameter.</param>
     /// <exception cref="CommandException">No message can be made of it.</exception>
@@ -79,10 +87,11 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
 
         Message? stored = (Argument.Base(input) as WiberMessage)?.Stored;
         parts = stored is not null && parts.Timestamp == stored.ClientTimestamp ? parts with { Clock = stored.GetClock() } : parts;
+        OutgoingMessage untyped = original is not null || (isReplaced && row?.HasPayload is true) ? TypesHeader.Set(parts, null) : parts;
         bool keepsType = given.TryGet(nameof(Message.ContentType), out _);
         if (isReplaced || (stored is not null && !hasSamePayload))
         {
-            return ReplacePayload(parts, payload, keepsType);
+            return ReplacePayload(untyped, payload, keepsType);
         }
 
         if (stored is not null)
@@ -102,7 +111,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
 
         if (row?.HasPayload is not true)
         {
-            RequireColumns(row?.OnlyColumn, input, "use -Payload { $_ }");
+            RequireColumns(row, input);
             return RequireDecoded(WithPayload(parts, input, row), input, "use -Payload { $_ }");
         }
 
@@ -125,7 +134,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
             RequireNoLostBytes(row, nameof(Message.Key), input);
         }
 
-        OutgoingMessage message = WithPayload(parts, PayloadForm.IsJson(parts.ContentType) ? ReadJsonCell(row) : row.Payload);
+        OutgoingMessage message = WithPayload(untyped, PayloadForm.IsJson(parts.ContentType) ? ReadJsonCell(row) : row.Payload);
         return RequireDecoded(message, input, "use -Payload { $_.Payload }");
     }
 
@@ -137,7 +146,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
     }
 
     /// <summary>A copy with another content type must fit that type.</summary>
-    private static OutgoingMessage Copy(OutgoingMessage parts, Message stored) => parts with
+    private static OutgoingMessage Copy(OutgoingMessage parts, Message stored) => TypesHeader.Set(parts, TypesHeader.Find(parts) ?? stored.FindHeader(PayloadTypes.Header)) with
     {
         Payload = stored.IsPayloadNull ? default : stored.GetBytes(),
         IsPayloadNull = stored.IsPayloadNull,
@@ -193,8 +202,8 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
         var headers = new Dictionary<string, string>(table.Count, StringComparer.Ordinal);
         foreach (DictionaryEntry each in table)
         {
-            string name = LanguagePrimitives.ConvertTo<string>(each.Key);
-            if (!headers.TryAdd(name, TextTransformationAttribute.Read(each.Value)))
+            string name = Scalars.ToText(each.Key);
+            if (!headers.TryAdd(name, Scalars.ToText(each.Value)))
             {
                 throw CommandException.InvalidArgument(
                     $"header \"{name}\" is specified more than once", "Use unique names. The keys 1 and '1' are the same name.", table);
@@ -205,16 +214,16 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
     }
 
     /// <summary>Lines of a file that were not taken apart would be sent as they are, and look like data.</summary>
-    public static void RequireColumns(string? onlyColumn, object? input, string remedy)
+    public static void RequireColumns(MessageRow? row, object? input)
     {
-        if (onlyColumn?.AsSpan().IndexOfAny(" ;\t|,=`") >= 0)
+        if (row?.OnlyColumn is { } onlyColumn && onlyColumn.AsSpan().ContainsAny(" ;\t|,=`"))
         {
             // So would all later lines.
             throw new CommandException(
                 new Failure("InvalidArgument", ErrorCategory.InvalidArgument, "Check how the file is read.", EndsPipeline: true),
                 $"the object has a single column, \"{onlyColumn}\"; the table was probably not split into columns. Specify Import-Csv "
-                + "-Delimiter, or skip the lines above the header: Get-Content FILE | Select-Object -Skip 1 | ConvertFrom-Csv. To send the "
-                + $"object unchanged, {remedy}",
+                + "-Delimiter, or skip the lines above the header: Get-Content FILE | Select-Object -Skip 1 | ConvertFrom-Csv. If the "
+                + "table has only this column, add Select-Object * to the pipeline",
                 input);
         }
     }
@@ -223,13 +232,13 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
     /// <exception cref="CommandException">The object cannot be a payload.</exception>
     public OutgoingMessage? CreateJob(object? input, MessageArguments arguments)
     {
-        MessageRow? row = MessageRow.Of(input);
+        MessageRow? row = ReadRow(input);
         if (row is not null && (IsPiped ? row.HasOnlyBlankCells : row.IsBlank))
         {
             return null;
         }
 
-        RequireColumns(row?.OnlyColumn, input, "pass it as a hashtable");
+        RequireColumns(row, input);
         OutgoingMessage parts = ReadParts(row: null, IsPiped ? arguments.For(input) : arguments);
 
         // A script block may have added a property.
@@ -247,6 +256,11 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
     /// <summary>Reads every field except the payload.</summary>
     public static OutgoingMessage ReadParts(MessageRow? row, MessageArguments given)
     {
+        if (given.IsEmpty && row?.HasPayload is not true)
+        {
+            return NoParts;
+        }
+
         object? Find(string name) => given.TryGet(name, out object? value) ? value : row?.HasPayload is true ? row[name] : null;
         var key = KeyArgument.Read(Find(nameof(Message.Key)));
         var message = new OutgoingMessage
@@ -307,7 +321,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
             var table = new Dictionary<string, string>();
             foreach (PSPropertyInfo each in PSObject.AsPSObject(value).Properties)
             {
-                table.TryAdd(each.Name, TextTransformationAttribute.Read(each.Value));
+                table.TryAdd(each.Name, Scalars.ToText(each.Value));
             }
 
             return table;
@@ -347,7 +361,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
         return DefaultMessageId.ForCopy(id, ReadText(row[nameof(Message.Topic)]), hybridTime, timestamp);
     }
 
-    private static string? ReadText(object? value) => value is null ? null : TextTransformationAttribute.Read(value);
+    private static string? ReadText(object? value) => Scalars.Unwrap(value) is null ? null : Scalars.ToText(value);
 
     private static DateTimeOffset? ReadTime(object? value) => Argument.Unwrap(value) switch
     {
@@ -375,7 +389,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
         }
 
         OutgoingMessage message = parts with { Payload = bytes, ContentType = parts.ContentType ?? contentType };
-        return types is null ? message : message.WithHeaders(new MessageHeader(PayloadTypes.Header, types));
+        return types is null ? message : TypesHeader.Set(message, types);
     }
 
     /// <summary>PowerShell replaces the bytes of a file that are not UTF-8 with U+FFFD, and reads UTF-16 as text with zeros.</summary>
@@ -385,7 +399,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
         bool isMisread = IsPiped
             && (((isText || PayloadForm.IsJson(message.ContentType)) && message.Payload.Span.IndexOf("\uFFFD"u8) >= 0)
                 || (isText && message.Payload.Span.Contains((byte)0))
-                || $"{message.Key}{message.Sender}{message.Recipient}".Contains('\uFFFD'));
+                || string.Concat(message.Key, message.Sender, message.Recipient).Contains('\uFFFD'));
         return !isMisread ? message : throw CommandException.InvalidArgument(
             "the text has U+FFFD or U+0000, as when a file is read with the wrong encoding; read it with -Encoding ansi, unicode or a "
             + $"code page such as 1252. To send it unchanged, {remedy}",

@@ -52,29 +52,18 @@ internal static class ObjectReader
             nameof(Guid) when Guid.TryParse(text, out Guid id) => id,
             nameof(Version) when Version.TryParse(text, out Version? version) => version,
             nameof(Uri) when Uri.TryCreate(text, UriKind.RelativeOrAbsolute, out _) => new SentUri(text),
-            nameof(Double) when double.TryParse(text, culture, out double number) => number,
+            nameof(Double) when double.TryParse(text, culture, out double number) => SentText.Attach(number, text),
+            TypesHeader.Number when int.TryParse(text, NumberStyles.AllowLeadingSign, culture, out int number) => number,
+            TypesHeader.Number when double.TryParse(text, NumberStyles.Float, culture, out _) => SentText.Attach(ReadNumber(text), text),
             _ => text,
         };
     }
 
     /// <summary>
-    /// Returns null for invalid text. PowerShell compares dates without their time zones, so a time arrives in local time, as Get-Date
-    /// returns it. Midnight is a date without a time, which must keep its day.
+    /// Returns null for invalid text. A time with an offset is an instant. It arrives in local time, as Get-Date returns it, because
+    /// PowerShell compares dates without their time zones. A time without an offset is the same in every time zone.
     /// </summary>
-    public static DateTime? ReadDate(string text, CultureInfo culture)
-    {
-        if (!DateTime.TryParse(text, culture, DateTimeStyles.RoundtripKind, out DateTime time))
-        {
-            return null;
-        }
-
-        if (DateTimeOffset.TryParse(text, culture, out DateTimeOffset sent) && sent.TimeOfDay == TimeSpan.Zero)
-        {
-            return DateTime.SpecifyKind(sent.DateTime, time.Kind);
-        }
-
-        return time.Kind == DateTimeKind.Utc ? time.ToLocalTime() : time;
-    }
+    public static DateTime? ReadDate(string text, CultureInfo culture) => DateTime.TryParse(text, culture, out DateTime time) ? time : null;
 
     public static bool IsPropertyName(string name) => name.Length > 0 && !ReservedNames.Contains(name);
 
@@ -88,7 +77,8 @@ internal static class ObjectReader
         JsonValueKind.Array when isPayload => JsonText.Attach(new PSObject(ReadArray(json, types, isPayload))),
         JsonValueKind.Array => ReadArray(json, types, isPayload),
         JsonValueKind.String => ReadString(json.GetString()!, types),
-        JsonValueKind.Number => ReadNumber(json),
+        JsonValueKind.Number when json.TryGetInt32(out int number) => number,
+        JsonValueKind.Number => ReadNumber(json.GetRawText()),
         JsonValueKind.True => true,
         JsonValueKind.False => false,
         _ => null,
@@ -96,16 +86,12 @@ internal static class ObjectReader
 
     private static object?[] ReadArray(JsonElement json, JsonElement types, bool isPayload)
     {
-        JsonElement[] itemTypes =
-            types.ValueKind == JsonValueKind.Array && types.GetArrayLength() > 0 ? [.. types.EnumerateArray()] : [default];
-
         // Members are attached to an instance, so even empty arrays must not share one.
         object?[] items = new object?[json.GetArrayLength()];
         int index = 0;
-        foreach (JsonElement item in json.EnumerateArray())
+        foreach ((JsonElement item, JsonElement itemTypes) in TypesHeader.PairItems(json, types))
         {
-            items[index] = ReadValue(item, itemTypes[Math.Min(index, itemTypes.Length - 1)], isPayload);
-            index++;
+            items[index++] = ReadValue(item, itemTypes, isPayload);
         }
 
         return items;
@@ -136,26 +122,24 @@ internal static class ObjectReader
         PSObject read = isPayload ? new PSObject(new JsonPayload()) : new PSObject();
         foreach ((string name, object? value) in members)
         {
-            read.Properties.Add(new PSNoteProperty(name, value));
+            read.Properties.Add(DateProperty.IsDate(value) ? new DateProperty(name, value) : new PSNoteProperty(name, value), preValidated: true);
         }
 
         return isPayload ? read : JsonText.Attach(read);
     }
 
     /// <summary>Returns the first type that holds the number. If none does, the nearest double keeps the digits as its text.</summary>
-    private static object ReadNumber(JsonElement json)
+    private static object ReadNumber(string text)
     {
-        if (json.TryGetInt64(out long whole))
+        CultureInfo culture = CultureInfo.InvariantCulture;
+        if (long.TryParse(text, NumberStyles.AllowLeadingSign, culture, out long whole))
         {
-            return json.TryGetInt32(out int small) ? small : (object)whole;
+            return whole;
         }
 
-        CultureInfo culture = CultureInfo.InvariantCulture;
-        string text = json.GetRawText();
-
         // A decimal rounds silently: it reads 1e-30 as 0.
-        if (json.TryGetDecimal(out decimal exact)
-            && (exact.ToString(culture) == text || (text.Length <= DoubleDigits && exact != 0 && (double)exact == json.GetDouble())))
+        if (decimal.TryParse(text, NumberStyles.Float, culture, out decimal exact)
+            && (exact.ToString(culture) == text || (text.Length <= DoubleDigits && exact != 0 && (double)exact == double.Parse(text, culture))))
         {
             return exact;
         }
@@ -170,7 +154,7 @@ internal static class ObjectReader
     }
 
     /// <summary>The base class unescapes its text, which changes the address.</summary>
-    private sealed class SentUri(string text) : Uri(text, UriKind.RelativeOrAbsolute)
+    internal sealed class SentUri(string text) : Uri(text, UriKind.RelativeOrAbsolute)
     {
         public override string ToString() => OriginalString;
     }

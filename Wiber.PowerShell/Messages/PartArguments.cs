@@ -13,9 +13,9 @@ namespace Wiber.PowerShell.Messages;
 /// <param name="Bytes">The key as bytes; null if it is text, or none.</param>
 internal readonly record struct KeyArgument(string? Text, byte[]? Bytes)
 {
-    public static KeyArgument Read(object? value) => Argument.Base(value) is not { } plain ? default
-        : PayloadWriter.FindBytes(plain) is { } bytes ? new KeyArgument(null, bytes)
-        : new KeyArgument(TextTransformationAttribute.Read(value), null);
+    public static KeyArgument Read(object? value) => Scalars.Unwrap(value) is not { } plain ? default
+        : PayloadWriter.CopyBytes(plain) is { } bytes ? new KeyArgument(null, bytes)
+        : new KeyArgument(Scalars.ToText(value), null);
 }
 
 /// <summary>
@@ -57,7 +57,7 @@ internal static class HeaderArgument
         var headers = new List<MessageHeader>(table.Count);
         foreach (DictionaryEntry each in table)
         {
-            string name = LanguagePrimitives.ConvertTo<string>(each.Key);
+            string name = Scalars.ToText(each.Key);
             if (!names.Add(name))
             {
                 throw CommandException.InvalidArgument(
@@ -65,7 +65,7 @@ internal static class HeaderArgument
             }
 
             // Where a table has nothing for a name, that was an empty text before there were others.
-            headers.Add(Make(name, each.Value ?? ""));
+            headers.Add(Make(name, Scalars.Unwrap(each.Value) is null ? "" : each.Value));
         }
 
         return [.. headers];
@@ -75,14 +75,14 @@ internal static class HeaderArgument
     {
         PSObject? properties = Argument.Base(item) is null or string or ValueType ? null : PSObject.AsPSObject(item);
         return properties?.Properties[NameProperty]?.Value is { } name && properties.Properties[ValueProperty] is { } value
-            ? Make(LanguagePrimitives.ConvertTo<string>(name), value.Value)
+            ? Make(Scalars.ToText(name), value.Value)
             : throw Wrong(all);
     }
 
     private static MessageHeader Make(string name, object? value) =>
-        Argument.Base(value) is not { } plain ? MessageHeader.OfBytes(name, null)
-        : PayloadWriter.FindBytes(plain) is { } bytes ? MessageHeader.OfBytes(name, bytes)
-        : new MessageHeader(name, TextTransformationAttribute.Read(value));
+        Scalars.Unwrap(value) is not { } plain ? MessageHeader.OfBytes(name, null)
+        : PayloadWriter.CopyBytes(plain) is { } bytes ? MessageHeader.OfBytes(name, bytes)
+        : new MessageHeader(name, Scalars.ToText(value));
 
     private static CommandException Wrong(object? value) => CommandException.InvalidArgument(
         $"\"{value}\" is not a hashtable or list of headers",

@@ -1,16 +1,16 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Unicode;
 using Wiber.Client.Api;
-using Wiber.Client.Messages;
 
 namespace Wiber.PowerShell.Messages;
 
 /// <summary>Converts payloads to the values that scripts receive.</summary>
 internal static class PayloadReader
 {
-    /// <summary>Returns declared JSON as objects, text as a string or its declared type, other data as bytes, or null.</summary>
+    /// <summary>Returns JSON as objects, other text as a string or as its described type, other data as bytes, or null.</summary>
     /// <param name="message">The message.</param>
-    /// <param name="asJson">Whether text is JSON, although its sender did not declare that.</param>
+    /// <param name="asJson">Whether all text is JSON, whatever its sender declared.</param>
     public static object? Read(Message message, bool asJson)
     {
         if (message.IsPayloadNull)
@@ -18,40 +18,33 @@ internal static class PayloadReader
             return null;
         }
 
-        bool isBinary = message.Encoding == "base64";
-        if (PayloadForm.IsJson(message.DeclaredType) || (asJson && !isBinary))
+        string? contentType = message.DeclaredType;
+        bool isDeclared = PayloadForm.IsJson(contentType);
+        if (!isDeclared && message.Encoding == "base64")
         {
-            return ReadJson(isBinary ? Encoding.UTF8.GetString(message.GetBytes()) : message.GetText(), ReadTypes(message));
+            return message.GetBytes();
         }
 
-        object payload = isBinary ? message.GetBytes() : ObjectReader.ReadString(message.GetText(), ReadTypes(message));
-        return payload is string text ? JsonString.From(text) : payload;
-    }
+        ReadOnlyMemory<byte> payload = message.GetStoredPayload();
+        JsonElement types = TypesHeader.Read(message);
 
-    private static object? ReadJson(string text, JsonElement types)
-    {
+        // Most Kafka producers, and ConvertTo-Json, declare no content type.
+        bool mayBeJson = contentType is null && payload.Span.Trim(" \t\r\n"u8) is [(byte)'{', .., (byte)'}'] or [(byte)'[', .., (byte)']'];
+        bool mustBeJson = isDeclared || asJson;
+        if (!mustBeJson && !mayBeJson)
+        {
+            return ObjectReader.ReadString(Encoding.UTF8.GetString(payload.Span), types);
+        }
+
         try
         {
-            using JsonDocument document = JsonDocument.Parse(text);
-            return JsonText.AttachSource(ObjectReader.Read(document.RootElement, types, isPayload: true), text);
+            using JsonDocument document = Utf8.IsValid(payload.Span) ? JsonDocument.Parse(payload) : throw new JsonException("it is not UTF-8");
+            return JsonText.AttachSource(ObjectReader.Read(document.RootElement, types, isPayload: true), message);
         }
         catch (JsonException error)
         {
-            return new InvalidJson(text, error.Message);
-        }
-    }
-
-    private static JsonElement ReadTypes(Message message)
-    {
-        try
-        {
-            using JsonDocument? types = message.FindHeader(PayloadTypes.Header) is { } text ? JsonDocument.Parse(text) : null;
-            return types?.RootElement.Clone() ?? default;
-        }
-        catch (JsonException)
-        {
-            // Any producer can write this header.
-            return default;
+            string text = Encoding.UTF8.GetString(payload.Span);
+            return mustBeJson ? new InvalidJson(text, error.Message) : text;
         }
     }
 }

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Management.Automation;
-using System.Numerics;
 using System.Text;
 using System.Xml;
 using Wiber.Client.Messages;
@@ -9,6 +8,12 @@ using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Messages;
+
+/// <summary>A payload, which shares no memory with the value that it was written from.</summary>
+/// <param name="Bytes">The payload.</param>
+/// <param name="ContentType">Its media type, or null for text.</param>
+/// <param name="Types">Its <see cref="PayloadTypes"/>, or null.</param>
+internal readonly record struct WrittenPayload(byte[] Bytes, string? ContentType = null, string? Types = null);
 
 /// <summary>Converts a value to a payload: text, bytes or JSON, depending on its type.</summary>
 /// <param name="asJson">Whether every value is JSON.</param>
@@ -21,110 +26,118 @@ internal sealed class PayloadWriter(bool asJson, int depthMax = ObjectWriter.Dep
     /// <summary>What to do about text that is not valid Unicode.</summary>
     public const string CutAdvice = "Do not split a string in the middle of a surrogate pair.";
 
-    /// <summary>Media type of bytes of which nothing else is known.</summary>
+    /// <summary>The media type of bytes of which nothing else is known.</summary>
     public const string BytesType = "application/octet-stream";
 
     private ObjectWriter? _objects;
 
-    /// <summary>Whether numbers and files are JSON too, and types are described, so that a handler receives the same values.</summary>
+    /// <summary>Whether the payload is the arguments of a job: a number or a file is JSON too, and a hashtable stays a hashtable.</summary>
     public bool IsJob { get; init; }
 
-    /// <summary>
-    /// Whether a payload is to be null, as programs of Kafka want it for what is deleted. $null is not: too many variables have
-    /// it that were never given a value.
-    /// </summary>
+    public PropertyLister Lister { get; } = new();
+
+    /// <summary>Whether a value stands for a tombstone. $null does not, because too many unassigned variables have that value.</summary>
     public bool IsNull(object? value) => !asJson && Argument.Base(value) is DBNull;
 
-    /// <summary>
-    /// Returns a payload, its media type or null for text, and for a job its <see cref="PayloadTypes"/> or null.
-    /// </summary>
-    /// <inheritdoc cref="ObjectWriter.Write(object, PSPropertyInfo[])" path="/param"/>
-    /// <exception cref="CommandException">It is null, invalid Unicode, too large, or cannot be written whole.</exception>
-    public (byte[] Payload, string? ContentType, string? Types) Write(object? value, PSPropertyInfo[]? properties = null)
+    /// <inheritdoc cref="ObjectWriter.Write" path="/param"/>
+    /// <exception cref="CommandException">The value is null, invalid Unicode or too large, or cannot be written whole.</exception>
+    public WrittenPayload Write(object? value, PSPropertyInfo[]? properties = null)
     {
-        object plain = (value is PSObject wrapped && wrapped.BaseObject is not PSCustomObject ? wrapped.BaseObject : value)
-            ?? throw CommandException.InvalidArgument(
-                "$null cannot be sent as a message; write '' for an empty message, or ([DBNull]::Value) for a tombstone", "Specify a payload.");
-        OpaqueValues.RequireNoSecret(plain);
-        (byte[] Payload, string? ContentType, string? Types) written;
+        object plain = Scalars.Unwrap(value) ?? throw CommandException.InvalidArgument(
+            "$null cannot be sent as a message; write '' for an empty message, or ([DBNull]::Value) for a tombstone", "Specify a payload.");
+        WrittenPayload written;
         try
         {
-            written = plain switch
+            if (!asJson && WriteScalar(value!, plain) is { } scalar)
             {
-                _ when asJson => WriteJson(value, properties),
-                _ when FindBytes(plain) is { } bytes => (bytes, BytesType, null),
-                XmlNode xml => (WriteText(xml.OuterXml), XmlType, null),
-                _ => FindText(value!, plain) is { } text
-                    ? (WriteText(text), null, IsJob && !IsNumber(plain) ? PayloadTypes.OfString(plain.GetType()) : null)
-                    : WriteJson(value, properties),
-            };
+                AddedProperties.RequireNone(value);
+                written = scalar;
+            }
+            else
+            {
+                written = WriteJson(value, properties);
+            }
         }
         catch (EncoderFallbackException error)
         {
             throw CommandException.InvalidArgument(error.Message, CutAdvice, value);
         }
 
-        if (written.ContentType != JsonType)
+        if (written.Bytes.Length > MessageBatchLimits.PayloadBytesMax)
         {
-            AddedProperties.RequireNone(value);
+            throw new CommandException(
+                new Failure("TooLarge", ErrorCategory.LimitsExceeded, "Split it into smaller messages, or send a reference to the data."),
+                $"the payload exceeds the maximum message size of {MessageBatchLimits.PayloadBytesMax:N0} bytes");
         }
 
-        return written.Payload.Length <= MessageBatchLimits.PayloadBytesMax ? written : throw new CommandException(
-            new Failure("TooLarge", ErrorCategory.LimitsExceeded, "Split it into smaller messages, or send a reference to the data."),
-            $"the payload exceeds the maximum message size of {MessageBatchLimits.PayloadBytesMax:N0} bytes");
+        return written.Types is { } types && !PayloadTypes.Fits(types) ? written with { Types = TypesHeader.Shorten(written.Bytes, types) } : written;
     }
 
-    private static byte[] WriteText(string text) => Encoding.UTF8.GetBytes(WholeText.Require(text, "text"));
-
-    /// <summary>Bytes, also where PowerShell took them apart, as it does with what a command or a script block gives.</summary>
-    public static byte[]? FindBytes(object value) => value switch
+    /// <summary>
+    /// Returns a copy of a byte array, because the caller may reuse its buffer before the message is sent. PowerShell turns the bytes that a
+    /// command or a script block returns into an array of objects.
+    /// </summary>
+    public static byte[]? CopyBytes(object value)
     {
-        byte[] bytes => bytes,
-        object[] and [var first, ..] when Argument.Base(first) is byte => ReadBytes((object[])value),
-        _ => null,
-    };
+        if (value is object[] { Length: > 0 } items && Array.TrueForAll(items, item => Argument.Base(item) is byte))
+        {
+            return Array.ConvertAll(items, item => (byte)Argument.Base(item)!);
+        }
 
-    private static byte[]? ReadBytes(object[] items)
-    {
-        byte[] bytes = [.. items.Select(Argument.Base).OfType<byte>()];
-        return bytes.Length == items.Length ? bytes : null;
+        // The runtime also takes an sbyte[] for a byte[].
+        return value.GetType() == typeof(byte[]) ? [.. (byte[])value] : null;
     }
 
-    private (byte[] Payload, string? ContentType, string? Types) WriteJson(object? value, PSPropertyInfo[]? properties)
+    /// <summary>Returns null for a value that is sent as JSON.</summary>
+    private WrittenPayload? WriteScalar(object value, object plain)
     {
-        _objects ??= new ObjectWriter(depthMax) { DescribesTypes = IsJob, BytesMax = MessageBatchLimits.PayloadBytesMax };
+        if (plain is string line)
+        {
+            return WriteText(line);
+        }
+
+        if (CopyBytes(plain) is { } bytes)
+        {
+            return new WrittenPayload(bytes, BytesType);
+        }
+
+        if (Scalars.IsNumber(plain))
+        {
+            return WriteNumber(value, plain);
+        }
+
+        if (plain is FileSystemInfo file && !IsJob)
+        {
+            return WriteText(file.FullName);
+        }
+
+        if (Scalars.FindText(plain) is not { } text)
+        {
+            return null;
+        }
+
+        return WriteText(text) with { ContentType = plain is XmlNode ? XmlType : null, Types = PayloadTypes.OfString(plain.GetType()) };
+    }
+
+    private WrittenPayload? WriteNumber(object value, object plain)
+    {
+        string invariant = ((IFormattable)plain).ToString(null, CultureInfo.InvariantCulture);
+        if (Scalars.FindSpelling(value, plain) is { } spelling && spelling != invariant)
+        {
+            // PowerShell takes the phone number 0049301234 for a number.
+            return WriteText(spelling);
+        }
+
+        string type = plain is double or float or Half ? $"\"{nameof(Double)}\"" : $"\"{TypesHeader.Number}\"";
+        return IsJob ? null : WriteText(invariant) with { Types = type };
+    }
+
+    private static WrittenPayload WriteText(string text) => new(Encoding.UTF8.GetBytes(WholeText.Require(text, "text")));
+
+    private WrittenPayload WriteJson(object? value, PSPropertyInfo[]? properties)
+    {
+        _objects ??= new ObjectWriter(depthMax) { Lister = Lister, KeepsHashtables = IsJob, BytesMax = MessageBatchLimits.PayloadBytesMax };
         (byte[] json, string? types) = _objects.Write(value, properties);
-        return types is null || PayloadTypes.Fits(types) ? (json, JsonType, types) : throw CommandException.InvalidArgument(
-            "the payload has too many dates or hashtables to describe their types; split it into several jobs",
-            "Or convert them to strings and custom objects.");
+        return new WrittenPayload(json, JsonType, types);
     }
-
-    /// <summary>Returns the text of a value that is sent as text, or null for one that is sent as JSON.</summary>
-    private string? FindText(object value, object plain)
-    {
-        switch (plain)
-        {
-            case DateTime or DateTimeOffset or DateOnly or TimeOnly:
-                return ((IFormattable)plain).ToString("o", CultureInfo.InvariantCulture);
-            case TimeSpan:
-                return plain.ToString();
-            case FileSystemInfo file when !IsJob:
-                return file.FullName;
-            case IFormattable number when IsNumber(plain):
-                string invariant = number.ToString(null, CultureInfo.InvariantCulture);
-                string typed = FindTyped(value, plain) ?? invariant;
-                return IsJob && typed == invariant ? null : typed;
-            default:
-                return OpaqueValues.FindText(plain);
-        }
-    }
-
-    private static bool IsNumber(object plain) => plain.GetType().IsPrimitive || plain is decimal or BigInteger;
-
-    /// <summary>What a user typed is what is sent: 007 and 1.10, which PowerShell takes for the numbers 7 and 1.1.</summary>
-    private static string? FindTyped(object value, object plain) =>
-        value is PSObject && IsNumber(plain)
-            && value.ToString() is { Length: > 0 } typed && typed != plain.ToString()
-                ? typed
-                : null;
 }

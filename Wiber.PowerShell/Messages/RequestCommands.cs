@@ -71,7 +71,7 @@ public sealed class InvokeWiberRequestCommand : AnswerCommand
 
     internal override void ProcessInput() => Guard(InputObject, () =>
     {
-        if (Make(InputObject, asJson: false, (nameof(Key), Key)) is not { } request)
+        if (TryMake(InputObject, asJson: false, (nameof(Key), Key)) is not { } request)
         {
             return;
         }
@@ -160,7 +160,7 @@ public sealed class SendWiberReplyCommand : AnswerCommand
                 InputObject);
         }
 
-        if (Make(InputObject, AsJson) is not { } answer)
+        if (TryMake(InputObject, AsJson) is not { } answer)
         {
             return;
         }
@@ -235,9 +235,23 @@ public abstract class AnswerCommand : ClusterCommand
         var template = new MessageTemplate(new PayloadWriter(asJson) { IsJob = IsJob });
         string? topic = MyInvocation.BoundParameters.GetValueOrDefault(nameof(Message.Topic)) as string;
         given = MyInvocation.ExpectingInput ? given.For(input) : given;
-        return template.Make(input, MessageRow.Of(input), given, topic) is { } message
+        return template.Make(input, template.ReadRow(input), given, topic) is { } message
             ? message with { Id = null }
             : null;
+    }
+
+    /// <summary>Like <see cref="Make"/>, but reports a rejection and returns null.</summary>
+    internal OutgoingMessage? TryMake(object? input, bool asJson, params (string Name, object? Value)[] parts)
+    {
+        try
+        {
+            return Make(input, asJson, parts);
+        }
+        catch (CommandException rejection)
+        {
+            Reject(new PipedInput(InputNumber, input), rejection);
+            return null;
+        }
     }
 }
 

@@ -18,7 +18,8 @@ namespace Wiber.PowerShell.Messages;
 ///
 /// Strings, numbers, dates, XML, errors, and values such as a Guid are sent as text, a file as its path, and byte arrays as binary
 /// data. Booleans, hashtables, lists and all other objects are sent as JSON, and -AsJson sends everything as JSON.
-/// An object is sent whole, or rejected: use Select-Object for one that refers to itself or is a live resource, such as a process.
+/// A receiver gets the value as it was when it was piped in, including its dates and numbers, or else the message is rejected. Use
+/// Select-Object for an object that refers to itself or is a live resource, such as a process. Empty rows of a table are skipped.
 /// ([DBNull]::Value) sends a null payload (a tombstone), which Kafka applications treat as a deletion of the key.
 ///
 /// If an object has a Payload property, its value is the payload, and the properties Key, Id, Sender, Recipient, ContentType, Headers,
@@ -33,7 +34,7 @@ namespace Wiber.PowerShell.Messages;
 /// -Delay and -At schedule a message for later delivery. The message is acknowledged when it is stored in the topic wiber.delayed, where it
 /// waits. Use Get-WiberMessage to list the waiting messages, and Remove-WiberMessage to cancel one.
 ///
-/// A rejected message causes a non-terminating error, and the other messages are still sent. If the cluster does not acknowledge in time, a
+/// Rejected messages cause one non-terminating error for each cause, and the other messages are still sent. If the cluster does not acknowledge in time, a
 /// terminating error reports how many messages were stored. If another command in the pipeline fails, the messages already passed to this
 /// cmdlet are still sent. Ctrl+C does not wait for messages in flight, which may or may not be stored.
 /// If an ID belongs to a cancelled job, the error JobCancelled occurs after the other messages are sent.
@@ -76,6 +77,9 @@ namespace Wiber.PowerShell.Messages;
 [OutputType(typeof(WiberSendResult))]
 public sealed class SendWiberMessageCommand : ClusterCommand
 {
+    /// <summary>How a node names a rejected message. It is always the first of its request, because a rejected batch is split.</summary>
+    private const string FirstOfRequest = "message 0: ";
+
     internal static readonly Failure JobCancelled = new(
         "JobCancelled", ErrorCategory.ResourceExists, "Publish again with a new ID.", EndsPipeline: false);
 
@@ -107,13 +111,14 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     private MessageTemplate? _template;
     private bool _isTopicGiven;
     private bool _isPayloadGiven;
+    private (string? Config, string Topic, int? Partition, SendLane Lane)? _lastDestination;
     private long _lastInput;
     private long _count;
 
     /// <summary>Specifies the topic, which is created if it does not exist. A script block selects a topic for each object.</summary>
     [Parameter(Mandatory = true, Position = 0, ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(TopicCompleter))]
-    [ValidateNotNullOrEmpty]
+    [AllowEmptyString]
     public string Topic { get; set; } = "";
 
     /// <summary>
@@ -236,7 +241,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     /// that selects a cluster for each object. Default: the cluster of a piped Wiber object, then the connected cluster, then WIBER_CONFIG,
     /// then cluster.toml in the current directory, then that of this machine's services.
     /// </summary>
-    [Parameter(ValueFromPipelineByPropertyName = true)]
+    [Parameter]
     [ArgumentCompleter(typeof(ConfigCompleter))]
     public new object? Config { get; set; }
 
@@ -248,43 +253,38 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     {
         Dictionary<string, object> bound = MyInvocation.BoundParameters;
         _isTopicGiven = bound.ContainsKey(nameof(Topic));
+        if (_isTopicGiven && string.IsNullOrEmpty(Topic))
+        {
+            throw NoTopic();
+        }
+
         _isPayloadGiven = bound.ContainsKey(nameof(InputObject)) && Argument.Base(InputObject) is not ScriptBlock;
         _given = MessageArguments.Of(MyInvocation, PartParameters.Where(name => !(name == nameof(InputObject) && _isPayloadGiven)));
         _lanes = new SendLanes(this, Runspace.DefaultRunspace?.InstanceId ?? Guid.Empty, Acks) { OmitsStored = !PassThru };
         _template = new MessageTemplate(new PayloadWriter(AsJson, Depth)) { IsPiped = MyInvocation.ExpectingInput };
     }
 
-    internal override void ProcessInput() => Guard(Subject, () =>
+    internal override void ProcessInput()
     {
-        if (Make() is not ({ } message, { } lane))
+        var input = new PipedInput(InputNumber, Subject);
+        try
         {
-            return;
+            if (Make() is ({ } message, { } lane))
+            {
+                Send(message, lane, input);
+            }
         }
-
-        message = KeepFirst ? message with { KeepFirst = true } : message;
-
-        // With a backlog, the link is slower than the input, and would be idle after a flush.
-        bool hasBacklog = lane.NoteQueued() > 1;
-        bool isSlow = _count++ > 0 && !hasBacklog && Stopwatch.GetElapsedTime(_lastInput) > SlowPace;
-        if (!lane.Batcher.TryAdd(message, Subject))
+        catch (Exception error) when (FailureCatalog.Find(error) is not null)
         {
-            Finish(lane, token => lane.Batcher.AddAsync(message, Subject, token).AsTask());
+            Reject(input, error);
         }
-
-        if (isSlow)
-        {
-            Finish(lane, lane.FlushAsync);
-        }
-
-        Deliver(lane);
-        _lastInput = Stopwatch.GetTimestamp();
-    });
+    }
 
     internal override void End()
     {
         foreach (SendLane lane in _lanes!.All)
         {
-            Finish(lane, lane.FlushAsync);
+            Finish(lane, lane.FlushAsync(StopToken));
             Deliver(lane);
         }
 
@@ -304,24 +304,64 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     /// <summary>What the message is made of: the payload that was given, or the object of the pipeline.</summary>
     private object? Subject => _isPayloadGiven ? InputObject : PipelineObject;
 
-    private bool IsOfWiber => Argument.Base(PipelineObject)?.GetType().Assembly == typeof(WiberMessage).Assembly;
+    private bool IsLastTopic => _lastDestination is { } last && last.Config == base.Config && last.Topic == Topic;
+
+    /// <summary>The cluster of a piped object of this module. In any other object, including a payload, Config is data.</summary>
+    private object? PipedConfig => Argument.Base(PipelineObject) is { } plain and not (string or PSCustomObject or JsonPayload or WiberHashtable)
+        && plain.GetType().Assembly == typeof(WiberMessage).Assembly
+            ? PSObject.AsPSObject(PipelineObject).Properties[nameof(Config)]?.Value
+            : null;
+
+    private void Send(OutgoingMessage message, SendLane lane, PipedInput input)
+    {
+        message = KeepFirst ? message with { KeepFirst = true } : message;
+
+        // With a backlog, the link is slower than the input, and would be idle after a flush.
+        bool hasBacklog = lane.NoteQueued() > 1;
+        bool isSlow = _count++ > 0 && !hasBacklog && Stopwatch.GetElapsedTime(_lastInput) > SlowPace;
+        if (!lane.Batcher.TryAdd(message, input))
+        {
+            Finish(lane, lane.Batcher.AddAsync(message, input, StopToken).AsTask());
+        }
+
+        if (isSlow)
+        {
+            Finish(lane, lane.FlushAsync(StopToken));
+        }
+
+        Deliver(lane);
+        _lastInput = Stopwatch.GetTimestamp();
+    }
 
     /// <summary>Makes the message and finds its lane; neither if it is not to be sent.</summary>
     private (OutgoingMessage? Message, SendLane? Lane) Make()
     {
-        var row = MessageRow.Of(Subject);
-        if (row is { IsEmptyLine: true })
+        MessageRow? row = _template!.ReadRow(Subject);
+        if (_isPayloadGiven ? row?.IsEmptyLine is true : _template.IsEmpty(row))
         {
             return default;
         }
 
-        MessageArguments given = OrRefuse(() => _given.For(PipelineObject));
+        if (string.IsNullOrEmpty(Topic))
+        {
+            throw NoTopic();
+        }
+
+        MessageArguments given;
+        try
+        {
+            given = _given.For(PipelineObject);
+        }
+        catch (CommandException rejection)
+        {
+            NoteRejection(rejection);
+            throw;
+        }
 
         // A script block may have added a property.
-        row = _given.Scripts.Count == 0 ? row : MessageRow.Of(Subject);
+        row = _given.Scripts.Count == 0 ? row : _template.ReadRow(Subject);
 
-        // Any object may have a property Config; only those of this module mean a cluster by it.
-        object? config = given.TryGet(nameof(Config), out object? one) ? one : IsOfWiber ? Config : null;
+        object? config = given.TryGet(nameof(Config), out object? one) ? one : PipedConfig;
         base.Config = config is null ? null : LanguagePrimitives.ConvertTo<string>(config);
         if (string.IsNullOrEmpty(base.Config) && given.TryGet(nameof(Config), out _))
         {
@@ -332,28 +372,39 @@ public sealed class SendWiberMessageCommand : ClusterCommand
                 Subject);
         }
 
-        return !IsWanted() ? default : OrRefuse(() =>
+        if (!IsLastTopic && !IsWanted())
         {
-            RequireNews();
-            return (ConditionArgument.AddTo(_template!.Make(Subject, row, given, Topic), given), FindLane(ReadPartition(given)));
-        });
-    }
+            return default;
+        }
 
-    private SendLane FindLane(int? partition) => _lanes!.Find(Connect(), Topic, partition);
-
-    /// <summary>Where a message is refused, a group whose messages come here does not commit past it.</summary>
-    private T OrRefuse<T>(Func<T> make)
-    {
         try
         {
-            return make();
+            RequireNews();
+            return (ConditionArgument.AddTo(_template.Make(Subject, row, given, Topic), given), FindLane(ReadPartition(given)));
         }
-        catch (CommandException refusal)
+        catch (CommandException rejection)
         {
-            FindLane(null).NoteRefusal(refusal);
+            NoteRejection(rejection);
             throw;
         }
     }
+
+    /// <summary>The parameter allows an empty string, so that an empty row of a table can be skipped.</summary>
+    private static CommandException NoTopic() => new(
+        new Failure("InvalidArgument", ErrorCategory.InvalidArgument, "Specify a topic.", EndsPipeline: true), "-Topic is null or empty");
+
+    private SendLane FindLane(int? partition)
+    {
+        if (!IsLastTopic || _lastDestination!.Value.Partition != partition)
+        {
+            _lastDestination = (base.Config, Topic, partition, _lanes!.Find(Connect(), Topic, partition));
+        }
+
+        return _lastDestination.Value.Lane;
+    }
+
+    /// <summary>Keeps a consumer whose messages come here from committing past the rejected one.</summary>
+    private void NoteRejection(CommandException rejection) => _lanes!.Find(Connect(), Topic, partition: null).NoteRefusal(rejection);
 
     /// <summary>Refuses what would only be the message before it again.</summary>
     private void RequireNews()
@@ -363,8 +414,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
             _given.RequireNoConstantId(Subject);
         }
 
-        bool hasOwnPlace = !_isTopicGiven || (Config is not null && !_given.TryGet(nameof(Config), out _));
-        if (_isPayloadGiven && MyInvocation.ExpectingInput && !hasOwnPlace && _given.Scripts.Count == 0)
+        if (_isPayloadGiven && MyInvocation.ExpectingInput && _isTopicGiven && _given.Scripts.Count == 0 && (PipedConfig is null || Config is not null))
         {
             throw CommandException.InvalidArgument(
                 "the pipeline object would be ignored, because -InputObject (-Payload) is also specified",
@@ -404,11 +454,11 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     }
 
     /// <summary>Waits; if sending has ended, says what became of the messages before it says why.</summary>
-    private void Finish(SendLane lane, Func<CancellationToken, Task> wait)
+    private void Finish(SendLane lane, Task sending)
     {
         try
         {
-            AwaitStarted(wait(StopToken));
+            AwaitStarted(sending);
         }
         catch (WiberApiException error)
         {
@@ -423,7 +473,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         {
             if (outcome.Error is { } error)
             {
-                Guard(outcome.Input, () => throw Refused(error));
+                Reject((PipedInput)outcome.Input!, Refused(error));
                 continue;
             }
 
@@ -441,7 +491,10 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     internal static Exception Refused(Exception error) => error switch
     {
         EncoderFallbackException => CommandException.InvalidArgument(error.Message, PayloadWriter.CutAdvice),
-        ArgumentException => CommandException.InvalidArgument(error.Message, "Specify a -ContentType that matches the payload."),
+        ArgumentException => CommandException.InvalidArgument(
+            error.Message.Replace(FirstOfRequest, "", StringComparison.Ordinal), "Specify a -ContentType that matches the payload."),
+        WiberApiException api when api.Detail.Contains(FirstOfRequest, StringComparison.Ordinal) =>
+            new WiberApiException(api.Code, api.Status, api.Detail.Replace(FirstOfRequest, "", StringComparison.Ordinal), api),
         _ => error,
     };
 }

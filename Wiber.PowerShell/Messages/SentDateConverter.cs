@@ -3,7 +3,7 @@ using System.Management.Automation;
 
 namespace Wiber.PowerShell.Messages;
 
-/// <summary>Converts a date or time of a job's payload to a <see cref="DateTime"/>, as PowerShell converts its text.</summary>
+/// <summary>Converts a date or time of a payload to a <see cref="DateTime"/>, as PowerShell converts its text.</summary>
 public sealed class SentDateConverter : PSTypeConverter
 {
     /// <inheritdoc/>

@@ -1,4 +1,6 @@
 using System.ComponentModel;
+using System.Dynamic;
+using System.Linq.Expressions;
 using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
@@ -7,9 +9,9 @@ using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Messages;
 
-/// <summary>A stored message.</summary>
+/// <summary>A stored message. A property that it lacks is read from its payload, so that $_.Total is $_.Payload.Total.</summary>
 [TypeConverter(typeof(MessageRevival))]
-public class WiberMessage
+public class WiberMessage : IDynamicMetaObjectProvider
 {
     internal const string NullPreview = "(null)";
 
@@ -50,7 +52,7 @@ public class WiberMessage
     public string? Recipient => Stored.Recipient;
 
     /// <summary>
-    /// The payload: declared JSON as objects, text as a string, and anything else as bytes; null if it is null, and not just empty.
+    /// The payload: JSON as objects, other text as a string or as the type that was sent, and anything else as bytes; null for a tombstone.
     /// An object's string form is its JSON. Send-WiberMessage sends the current value.
     /// </summary>
     public object? Payload
@@ -64,8 +66,8 @@ public class WiberMessage
             }
 
             object? payload = _payload.Value;
-            MayBeEdited |= payload is not string;
-            return payload;
+            MayBeEdited |= Argument.Base(payload) is not (string or ValueType);
+            return DateProperty.Read(nameof(Payload), payload);
         }
 
         set => (_payload, MayBeEdited) = (new(value), true);
@@ -135,6 +137,8 @@ public class WiberMessage
 
     /// <summary>The payload as text.</summary>
     public override string ToString() => GetText();
+
+    DynamicMetaObject IDynamicMetaObjectProvider.GetMetaObject(Expression parameter) => new MessageMetaObject(parameter, this);
 }
 
 /// <summary>A message that was received as a member of a consumer group.</summary>

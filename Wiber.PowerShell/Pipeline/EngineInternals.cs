@@ -26,6 +26,7 @@ internal static class EngineInternals
 
     private static readonly MemberInfo? PipedObject = Find(Core + "PSCmdlet", "CurrentPipelineObject", EngineFeatures.PipelineInput);
     private static readonly MemberInfo? Positional = Find(Core + "PSBoundParametersDictionary", "BoundPositionally", default);
+    private static readonly FieldInfo? InstanceMembers = Find(Core + "PSObject", "_instanceMembers", default) as FieldInfo;
     private static readonly MemberInfo? OutputPipe = Find(Core + "MshCommandRuntime", "OutputPipe", Consumers);
     private static readonly MemberInfo? Processor = Find(Core + "MshCommandRuntime", "PipelineProcessor", Consumers);
     private static readonly MemberInfo? Response = Find(Core + "MshCommandRuntime", "lastShouldProcessContinueStatus", Consumers);
@@ -111,6 +112,23 @@ internal static class EngineInternals
     /// <summary>Whether an argument was given without the name of its parameter.</summary>
     public static bool IsPositional(PSCmdlet cmdlet, string parameter) =>
         ReadAll(cmdlet.MyInvocation.BoundParameters, Positional).Contains(parameter);
+
+    /// <summary>Returns the members that were added to an object, including hidden ones, or null if this PowerShell lacks the list.</summary>
+    public static IEnumerable<PSMemberInfo>? FindInstanceMembers(PSObject value)
+    {
+        if (InstanceMembers is null)
+        {
+            return null;
+        }
+
+        // Any other object shares its members among its wrappers, and a lookup loads them into this one.
+        if (value.ImmediateBaseObject is not (PSCustomObject or string))
+        {
+            _ = value.Methods["_"];
+        }
+
+        return InstanceMembers.GetValue(value) is { } members ? members as IEnumerable<PSMemberInfo> : [];
+    }
 
     public static IScriptExtent? PositionOf(InvocationInfo call) => (IScriptExtent?)Read(call, Position);
 

@@ -6,6 +6,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Processes;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Errors;
+using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Pipeline;
@@ -29,6 +30,7 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly PipelinePump _pump;
     private readonly ProgressPace _progressPace = new();
+    private readonly Rejections _rejections = new();
     private HashSet<string>? _warned;
     private bool _showsProgress;
     private bool _hasEnded;
@@ -50,6 +52,9 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     /// <summary>The pipeline input, or null if the cmdlet is the first of its pipeline.</summary>
     internal PipelineInput? Piped { get; private set; }
 
+    /// <summary>The number of the current pipeline object, from 1.</summary>
+    internal long InputNumber { get; private set; }
+
     /// <summary>Another kind of piped object that the cmdlet resolves itself, such as a group to its topics.</summary>
     internal virtual ObjectKind? RelatedKind => null;
 
@@ -63,6 +68,11 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     public void Dispose()
     {
         DisposeConnections();
+        while (_rejections.Take() is { } rejection)
+        {
+            TellFromDispose(rejection.Error, rejection.Failure, rejection.Subject);
+        }
+
         _pump.Dispose();
         GC.SuppressFinalize(this);
     }
@@ -77,8 +87,13 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     /// <inheritdoc/>
     protected sealed override void ProcessRecord() => Guard(null, () =>
     {
+        InputNumber++;
         Piped?.Bind(RelatedKind);
         ProcessInput();
+        if (_rejections.IsDue)
+        {
+            WriteRejections();
+        }
     });
 
     /// <inheritdoc/>
@@ -86,6 +101,7 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     {
         _hasEnded = true;
         Guard(null, End);
+        WriteRejections();
 
         // What the end itself had to tell was posted behind the last wait.
         _pump.Drain();
@@ -131,6 +147,23 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
         catch (Exception error) when (FailureCatalog.Find(error) is { } failure)
         {
             Tell(error, isEnd ? failure with { EndsPipeline = true } : failure, target);
+        }
+    }
+
+    /// <summary>Reports an input that is not sent. The rejections of a pipeline are collected, unless something depends on each one.</summary>
+    internal void Reject(PipedInput input, Exception error)
+    {
+        Failure failure = FailureCatalog.Find(error) ?? throw error;
+        if (!MyInvocation.ExpectingInput || failure.EndsPipeline)
+        {
+            Tell(error, failure, input.Value);
+            return;
+        }
+
+        _rejections.Add(input, error, failure);
+        if (StopsOnError || ReceiveWiberMessageCommand.IsConsuming)
+        {
+            WriteRejections();
         }
     }
 
@@ -234,13 +267,18 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     /// <summary>A file that the user named, from where the session is.</summary>
     internal string ResolvePath(string path) => SessionState.Path.GetUnresolvedProviderPathFromPSPath(path);
 
-    internal void Tell(Exception error, Failure failure, object? target)
+    internal void Tell(Exception error, Failure failure, object? target, string subject = "")
     {
+        if (failure.EndsPipeline)
+        {
+            WriteRejections();
+        }
+
         // PowerShell appends the cmdlet's type to the ID only for errors that the cmdlet reports through its runtime.
         string id = EndsScript(failure) ? $"{failure.Id},{GetType().FullName}" : failure.Id;
         var record = new ErrorRecord(error, id, failure.Category, target ?? (error as CommandException)?.Target)
         {
-            ErrorDetails = new ErrorDetails(TerminalText.EscapeLines(MessageOf(error) + SuggestRemedy(failure)))
+            ErrorDetails = new ErrorDetails(TerminalText.EscapeLines(subject + MessageOf(error) + SuggestRemedy(failure)))
             {
                 RecommendedAction = failure.Action,
             },
@@ -259,16 +297,16 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     }
 
     /// <summary>Writes an error from Dispose, where it can no longer end the pipeline.</summary>
-    internal void TellFromDispose(Exception error, Failure failure)
+    internal void TellFromDispose(Exception error, Failure failure, string subject = "")
     {
         try
         {
-            Tell(error, failure with { EndsPipeline = false }, target: null);
+            Tell(error, failure with { EndsPipeline = false }, target: null, subject);
         }
         catch (PipelineStoppedException)
         {
             // With -ErrorAction Stop, the error becomes an exception, which PowerShell discards in Dispose.
-            Host.UI?.WriteErrorLine(TerminalText.EscapeLines($"{MyInvocation.MyCommand.Name}: {error.Message}"));
+            Host.UI?.WriteErrorLine(TerminalText.EscapeLines($"{MyInvocation.MyCommand.Name}: {subject}{error.Message}"));
 
             // An enclosing consumer looks for errors there before it commits.
             (GetVariableValue("global:Error") as IList)?.Insert(0, new ErrorRecord(error, failure.Id, failure.Category, null));
@@ -293,6 +331,14 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
 
     /// <summary>Returns text to append to the error message. PowerShell's default error view hides the recommended action.</summary>
     internal virtual string SuggestRemedy(Failure failure) => "";
+
+    private void WriteRejections()
+    {
+        while (_rejections.Take() is { } rejection)
+        {
+            Tell(rejection.Error, rejection.Failure, rejection.Target, rejection.Subject);
+        }
+    }
 
     private bool IsStop(string parameter, string variable) =>
         LanguagePrimitives.TryConvertTo(

@@ -153,7 +153,7 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
         OutgoingMessage headers = Headers is not null || Piped.IsArgument(nameof(Headers)) ? specified : piped;
         bool isTypeInferred = piped.ContentType is null or "application/json" or "application/octet-stream"
             || (PayloadForm.IsJson(payload.ContentType) && !PayloadForm.IsJson(piped.ContentType));
-        return (piped with
+        OutgoingMessage merged = piped with
         {
             Payload = payload.Payload,
             IsPayloadNull = payload.IsPayloadNull,
@@ -162,7 +162,8 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
             KeyBytes = key.KeyBytes,
             Headers = headers.Headers,
             HeaderList = headers.HeaderList,
-        }).WithTypesOf(payload);
+        };
+        return TypesHeader.Set(merged, TypesHeader.Find(payload));
     }
 
     private OutgoingMessage? ReadPipedMessage()

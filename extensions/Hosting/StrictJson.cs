@@ -26,9 +26,6 @@ internal static class StrictJson
             AllowDuplicateProperties = false,
             TypeInfoResolver = options.TypeInfoResolver!.WithAddedModifier(SetRequiredProperties),
         };
-
-        // The application's own converters come first.
-        strict.Converters.Add(new DayKeepingConverter());
         strict.MakeReadOnly();
         return strict;
     }

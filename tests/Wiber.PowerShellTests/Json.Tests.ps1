@@ -1,4 +1,4 @@
-# Declared JSON is an object in every reader, and its string form is its JSON text.
+# JSON is an object in every reader, and its string form is its JSON text.
 
 BeforeAll {
     Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
@@ -256,7 +256,8 @@ Describe 'Text' {
         { function Get-B([object] $Payload) { $Payload.a.b }; Receive-WiberMessage $topic -Group $topic | ForEach-Object { Get-B $_.Payload } }
         { Receive-WiberMessage $topic -Group $topic -ManualCommit | ForEach-Object { $_.Payload.count; $_.Commit() } }
         { Receive-WiberMessage $topic -Group $topic | ForEach-Object -Parallel { $_.Payload.a.b } }
-        { Receive-WiberMessage $topic -Group $topic | ForEach-Object { $_.Payload -is [string] ? ($_.Payload | ConvertFrom-Json).a.b : $_.Payload.x } }
+        { Receive-WiberMessage $topic -Group $topic | ForEach-Object { ($_.Payload | ConvertFrom-Json).a.b } }
+        { (Get-WiberMessage $topic | ForEach-Object Payload | Select-Object count | ConvertTo-Csv | ConvertFrom-Csv).psobject.Properties['count'].Value }
         { (Get-WiberMessage $topic).Payload | Where-Object count -EQ 7 | ForEach-Object a | ForEach-Object b }
     ) {
         $topic = "t$(New-Guid)"
@@ -271,28 +272,23 @@ Describe 'Text' {
         $handler | Unregister-WiberHandler
     }
 
-    It 'that is JSON is the text argument of a script file' -Tag InProcess {
-        Set-Content TestDrive:/echo.ps1 'param([string] $Text) $Text'
+    It 'that is a JSON object has the arguments of a script file' -Tag InProcess {
+        Set-Content TestDrive:/echo.ps1 'param([int] $A) $A'
         $null = New-WiberQueue undeclared-files -Attempts 1
         $handler = Register-WiberHandler undeclared-files -FilePath "$TestDrive/echo.ps1" -InProcess -KeepOutput
-        $rejected, $passed = '{"a":"x -DryRun y"}', '{"a":7}' | Start-WiberJob undeclared-files | Wait-WiberJob -Timeout 60 -ErrorAction SilentlyContinue |
-            Sort-Object Offset
+        '{"a":7}' | Start-WiberJob undeclared-files | Receive-WiberJob -Wait -Timeout 60 | Should -Be 7
         $handler | Unregister-WiberHandler
-        $rejected.LastError | Should -BeLike '*the payload is text*'
-        $passed | Receive-WiberJob | Should -BeExactly '{"a":7}'
     }
 
     It 'that is JSON stays text through <_>' -ForEach @(
         { $null = $_.Payload.Config; $_ }
-        { $_.Payload }
+        { "$($_.Payload)" }
         { $_ | Select-Object * }
         { $_ | ConvertTo-Csv | ConvertFrom-Csv }
-        { $_.Payload | ConvertTo-Json | ConvertFrom-Json }
-        { [Management.Automation.PSSerializer]::Deserialize([Management.Automation.PSSerializer]::Serialize($_.Payload)) }
-        { $_.Payload.Trim().Substring(0, $_.Payload.Length) }
+        { [Management.Automation.PSSerializer]::Deserialize([Management.Automation.PSSerializer]::Serialize($_)) }
     ) {
         $topic = "t$(New-Guid)"
-        $texts = '{ "Topic": "x", "Config": {"a":1}, "Payload": 1, "Length": 2, "Trim": 3 }', '{"Config": {"a":1}}', '{not JSON}'
+        $texts = '{ "Topic": "x", "Config": {"a":1}, "Payload": 1, "Length": 2, "Trim": 3 }', "{`n  `"Config`": {`"a`":1}`n}`n", '{not JSON}'
         $texts | Send-WiberMessage $topic
         $null = Get-WiberMessage $topic | ForEach-Object $_ | Send-WiberMessage "$topic-copy" -ErrorAction Stop
         $copies = Get-WiberMessage "$topic-copy"
@@ -300,21 +296,19 @@ Describe 'Text' {
         $copies.ContentType | Where-Object { $_ } | Should -BeNullOrEmpty
     }
 
-    It 'that is JSON fails and names -AsJson where a string has no right result' {
-        '[{"a":1},{"a":2}]', '{"a":{"b":1}}' | Send-WiberMessage unread
-        { Receive-WiberMessage unread -Group g | ForEach-Object { foreach ($item in $_.Payload) { $item.a } } } | Should -Throw '*read a*-AsJson*'
-        (Receive-WiberMessage unread -Group g -AsJson | ForEach-Object { $_.Offset }) | Should -Be 0, 1
-
-        $message = Get-WiberMessage unread -Last 1
-        { $message.Payload.a = 2 } | Should -Throw '*set a*-AsJson*'
-        $message.Payload.a.b = 2
-        { $message | Get-Copy } | Should -Throw '*edit would not be sent*-AsJson*'
-        { $message.Payload | Get-Copy } | Should -Throw '*edit would not be sent*-AsJson*'
+    It 'that is a JSON array is an array, and an edit of it is sent' {
+        '[{"a":1},{"a":2}]', '[]' | Send-WiberMessage listed
+        $list, $empty = Get-WiberMessage listed
+        $list.Payload.a | Should -Be 1, 2
+        $empty.Payload.Count | Should -Be 0
+        $list.Payload[0].a = 3
+        $list | Get-Copy | Should -BeExactly '[{"a":3},{"a":2}]'
     }
 
-    It 'is a string, unless -AsJson declares it as JSON' {
-        '{"a":1}', 'prose' | Send-WiberMessage undeclared
-        (Get-WiberMessage undeclared).Payload | Should -BeOfType string
+    It 'is a string if it is other JSON, or is declared as text, unless -AsJson declares it as JSON' {
+        '{"a":1}', 'prose' | Send-WiberMessage undeclared -ContentType text/plain
+        '7', '"a"', '[1] started' | Send-WiberMessage scalars
+        (Get-WiberMessage undeclared).Payload + (Get-WiberMessage scalars).Payload | Should -BeOfType string
         $json, $prose = Get-WiberMessage undeclared -AsJson
         $json.Payload.a | Should -Be 1
         [Management.Automation.PSSerializer]::Deserialize([Management.Automation.PSSerializer]::Serialize($json)).Payload.a | Should -Be 1

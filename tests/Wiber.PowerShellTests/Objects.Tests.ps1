@@ -94,8 +94,8 @@ Describe 'A script block' {
     }
 
     It 'that returns an empty key names its row' {
-        { 'Order,Customer', '1,ana', '2,' | ConvertFrom-Csv | Send-WiberMessage keyless-rows -Key { $_.Customer } -ErrorAction Stop } |
-            Should -Throw '*returned no value for @{Order=2; Customer=}*'
+        'Order,Customer', '1,ana', '2,' | ConvertFrom-Csv | Send-WiberMessage keyless-rows -Key { $_.Customer } -ErrorVariable failed 2> $null
+        "$failed" | Should -BeLike 'input 2 (@{Order=2; Customer=}): *returned no value*'
     }
 
     It 'is required for a field that names a property: <_>' -ForEach @(

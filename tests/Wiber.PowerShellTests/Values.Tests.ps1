@@ -137,9 +137,9 @@ Describe 'A job' {
             Receive-WiberJob -Wait -Timeout 60 | Should -Be (@($true) * 8)
     }
 
-    It 'keeps the day of a date from any time zone, and the instant of a time' -Tag InProcess {
-        $dates = '2026-03-04T00:00:00+14:00', '2026-03-04T00:00:00-12:00', '2026-03-04T00:00:00Z', '2026-03-04T00:30:00+14:00'
-        $expected = @('2026-03-04T00:00:00') * 3 + ([datetimeoffset] $dates[3]).LocalDateTime.ToString('s')
+    It 'keeps the instant of a time with an offset, even at midnight, and the day of one without' -Tag InProcess {
+        $dates = '2026-03-04T00:00:00+14:00', '2026-03-04T00:00:00-12:00', '2026-03-04T00:00:00Z', '2026-03-04T00:00:00'
+        $expected = @($dates[0..2].ForEach({ ([datetimeoffset] $_).LocalDateTime.ToString('s') })) + $dates[3]
         Set-Content job.ps1 'param($Typed, [datetime[]] $Cells) ($Typed + $Cells).ForEach{ $_.ToString("s") }'
         $null = Register-WiberHandler $queue -FilePath job.ps1 -InProcess
         Send-WiberMessage $queue @{ Typed = $dates; Cells = $dates } -Headers @{ 'wiber-types' = '{"Typed":["DateTime"]}' } -PassThru |
@@ -208,9 +208,7 @@ Describe 'A job' {
         $jobs = @{ Path = "$file"; WhatIf = $true }, [pscustomobject] @{ Path = "$file"; 'What if' = 'TRUE' } | Start-WiberJob $queue
         ($jobs | Wait-WiberJob -Timeout 60).State | Should -Be $State, $State
         (Start-WiberJob $queue @{ Path = "$file"; WhatIf = 'No' } | Wait-WiberJob -Timeout 60).LastError | Should -Match 'true or false'
-        if ($Binding) {
-            (Start-WiberJob $queue "{`"WhatIf`":true}" | Wait-WiberJob -Timeout 60).LastError | Should -Match 'application/json'
-        }
+        (Start-WiberJob $queue (@{ Path = "$file"; WhatIf = $true } | ConvertTo-Json) | Wait-WiberJob -Timeout 60).State | Should -Be $State
         $file | Should -Exist
         (Start-WiberJob $queue @{ Path = "$file"; WhatIf = $false } | Wait-WiberJob -Timeout 60).State | Should -Be Done
         $file | Should -Not -Exist

@@ -71,7 +71,7 @@ internal sealed class ScriptFile
             throw new MessageFailedException($"{Name} did not run, because {invalid.Problem}");
         }
 
-        payload = payload is PSObject { BaseObject: object?[] or string } wrapped ? wrapped.BaseObject : payload;
+        payload = payload is PSObject { BaseObject: object?[] } wrapped ? wrapped.BaseObject : payload;
         if (ToTable(payload) is { } properties)
         {
             // A job is a call, unless its sender marked it as a row. A topic's message is not addressed to one script.
@@ -105,12 +105,8 @@ internal sealed class ScriptFile
     {
         // The metadata omits common parameters, so a payload cannot set -ErrorAction.
         var metadata = new CommandMetadata(script);
+        properties = TrimNames(properties);
         var unused = new HashSet<string>(properties.Keys.Cast<string>(), StringComparer.OrdinalIgnoreCase);
-        if (unused.Count < properties.Count)
-        {
-            throw new MessageFailedException($"{Name} did not run, because the payload has names that differ only in case; rename them");
-        }
-
         var unbound = new List<ParameterMetadata>();
         foreach (ParameterMetadata parameter in metadata.Parameters.Values)
         {
@@ -125,6 +121,12 @@ internal sealed class ScriptFile
             else if (!KeepsDefault(properties[name], parameter, script, isObject))
             {
                 shell.AddParameter(parameter.Name, Read(name, properties[name], parameter.ParameterType));
+            }
+            else if (CellFormats.IsNumber(parameter.ParameterType) && !HasDefault(parameter, script))
+            {
+                throw new MessageFailedException(
+                    $"{name} is empty, and would be 0, so {Name} did not run; fill the cell, give the parameter a default, or declare it as "
+                    + $"[Nullable[{parameter.ParameterType.Name}]]");
             }
         }
 
@@ -157,6 +159,19 @@ internal sealed class ScriptFile
         string Suggest(string name) => (FindResembled(name, missing) ?? Spelling.FindNearest(name, missing)) is { } nearest
             ? $"'{name}' (did you mean {nearest}?)"
             : $"'{name}'";
+    }
+
+    /// <summary>People type blanks around the names in the header of a table.</summary>
+    private Hashtable TrimNames(IDictionary properties)
+    {
+        var trimmed = new Hashtable(StringComparer.OrdinalIgnoreCase);
+        foreach (DictionaryEntry property in properties)
+        {
+            trimmed[((string)property.Key).Trim()] = property.Value;
+        }
+
+        return trimmed.Count == properties.Count ? trimmed : throw new MessageFailedException(
+            $"{Name} did not run, because the payload has names that differ only in case or in blanks; rename them");
     }
 
     /// <summary>Import-Csv returns null for a cell that its line lacks, and an empty string for an empty cell.</summary>
@@ -213,6 +228,7 @@ internal sealed class ScriptFile
         string text when IsFlag(type) => bool.TryParse(text, out bool flag) ? flag : text is "0" or "1" ? text == "1" : value,
         0 or 1 when IsFlag(type) => value is 1,
         PSObject when type == typeof(Hashtable) || type == typeof(IDictionary) => ToTable(value) ?? value,
+        PSObject typed when type != typeof(string) && Scalars.IsNumber(typed.BaseObject) => typed.BaseObject,
         PSObject typed when !type.IsInstanceOfType(typed.BaseObject)
             && (type == typeof(string) || typed.BaseObject is ValueType) =>
             SentText.Find(value) ?? value,

@@ -356,17 +356,15 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
     [Theory]
     [InlineData("+14:00")]
     [InlineData("-12:00")]
-    public void A_date_keeps_its_day_and_a_time_its_instant(string offset)
+    public void A_time_with_an_offset_is_an_instant_even_at_midnight(string offset)
     {
-        var day = new DateTime(2026, 3, 4);
-        (string midnight, string later) = ($"2026-03-04T00:00:00{offset}", $"2026-03-04T00:30:00{offset}");
+        string midnight = $"2026-03-04T00:00:00{offset}";
+        DateTime instant = DateTimeOffset.Parse(midnight, formatProvider: null).LocalDateTime;
         static T Read<T>(string json) => JsonSerializer.Deserialize(json, StrictJson.Of(new TopicTypes().JsonOf<T>()))!;
 
-        Assert.Equal(day, Read<DateTime>($"\"{midnight}\""));
-        Assert.Equal([day, null], Read<DateTime?[]>($"[\"{midnight}\",null]"));
-        Assert.Equal([day], Read<Dictionary<DateTime, int>>($"{{\"{midnight}\":1}}").Keys);
-        Assert.Equal(day, JsonSerializer.Deserialize($"\"{midnight}\"", StrictJson.Of(DateJson.Default.DateTime)));
-        Assert.Equal(DateTimeOffset.Parse(later, formatProvider: null).LocalDateTime, Read<DateTime>($"\"{later}\""));
+        Assert.Equal(instant, Read<DateTime>($"\"{midnight}\""));
+        Assert.Equal(instant, JsonSerializer.Deserialize($"\"{midnight}\"", StrictJson.Of(DateJson.Default.DateTime)));
+        Assert.Equal(new DateTime(2026, 3, 4), Read<DateTime>("\"2026-03-04T00:00:00\""));
         Assert.Equal(DateTimeKind.Utc, Read<DateTime>("\"2026-03-04T00:00:00Z\"").Kind);
         Assert.Equal(DateTime.MinValue, Read<DateTime>("\"0001-01-01T00:00:00\""));
         Assert.Throws<JsonException>(() => Read<DateTime>("7"));
