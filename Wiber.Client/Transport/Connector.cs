@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Text;
 using Wiber.Client.Api;
+using Wiber.Client.Security;
 using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
@@ -23,15 +23,15 @@ internal sealed class Connector(PolicyDriver driver, ConnectionOptions options, 
     /// <summary>The request that causes a connection. The pool may serve it with another one, or keep this one for the next.</summary>
     public static readonly HttpRequestOptionsKey<PendingRequest> Cause = new(nameof(PendingRequest));
 
-    private const int IdentityBytesMax = 4096;
-
     /// <summary>A firewall can keep a closed port silent for longer than the whole setup may take.</summary>
     private static readonly TimeSpan AddressTimeout = TimeSpan.FromSeconds(2);
 
     private readonly ConcurrentDictionary<Socket, (DnsEndPoint Host, IPAddress Address)> _sockets = new();
 
     /// <param name="lifetimeMs">For how long the pool reuses a connection.</param>
-    public SocketsHttpHandler CreatePool(int lifetimeMs) => new()
+    public HttpMessageHandler CreatePool(int lifetimeMs) => new OwnerHandler(provesOwner => CreatePool(lifetimeMs, provesOwner));
+
+    private SocketsHttpHandler CreatePool(int lifetimeMs, bool provesOwner) => new()
     {
         // Redirects are followed by the policy, which remembers the leader.
         AllowAutoRedirect = false,
@@ -45,10 +45,10 @@ internal sealed class Connector(PolicyDriver driver, ConnectionOptions options, 
         ConnectTimeout = connectTimeout.ToMs() is > 0 and < Timing.SetupMsMax ? TimeSpan.FromMilliseconds(Timing.SetupMsMax) : connectTimeout,
         PooledConnectionIdleTimeout = TimeSpan.FromMilliseconds(Timing.ConnectionIdleMs),
         PooledConnectionLifetime = TimeSpan.FromMilliseconds(lifetimeMs),
-        ConnectCallback = ConnectAsync,
+        ConnectCallback = (context, token) => ConnectAsync(context, provesOwner, token),
     };
 
-    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, bool provesOwner, CancellationToken cancellationToken)
     {
         Uri target = context.InitialRequestMessage.RequestUri!;
         context.InitialRequestMessage.Options.TryGetValue(Cause, out PendingRequest? request);
@@ -84,6 +84,11 @@ internal sealed class Connector(PolicyDriver driver, ConnectionOptions options, 
                     () => driver.Run(_ => setup.NoteQueueAdvanced()),
                     driver.Time,
                     cancellationToken).ConfigureAwait(false);
+            }
+
+            if (isDirect && provesOwner)
+            {
+                await OwnerProof.SendAsync(stream, socket, cancellationToken).ConfigureAwait(false);
             }
 
             if (isDirect && driver.Run(policy => policy.Links.FindIdToConfirm(target)) is { } id)
@@ -170,17 +175,8 @@ internal sealed class Connector(PolicyDriver driver, ConnectionOptions options, 
 
     private async Task RequireClusterAsync(Stream stream, Uri target, string id, CancellationToken cancellationToken)
     {
-        string header = $"\r\n{RouteHeaders.ClusterId}: {id}\r\n";
-        byte[] request = Encoding.ASCII.GetBytes($"HEAD /healthz HTTP/1.1\r\nHost: localhost{header}\r\n");
-        await stream.WriteAsync(request, cancellationToken).ConfigureAwait(false);
-        byte[] buffer = new byte[IdentityBytesMax];
-        int length = 0;
-        while (length < buffer.Length && !buffer.AsSpan(0, length).EndsWith("\r\n\r\n"u8))
-        {
-            length += await stream.ReadAtLeastAsync(buffer.AsMemory(length), 1, cancellationToken: cancellationToken).ConfigureAwait(false);
-        }
-
-        if (!Encoding.ASCII.GetString(buffer, 0, length).Contains(header, StringComparison.OrdinalIgnoreCase))
+        string response = await HeadRequest.SendAsync(stream, RouteHeaders.ClusterId, id, cancellationToken).ConfigureAwait(false);
+        if (!response.Contains($"\r\n{RouteHeaders.ClusterId}: {id}\r\n", StringComparison.OrdinalIgnoreCase))
         {
             // The node may also be a member that has lost its data, so the call retries through an entry.
             driver.Run(policy => policy.Links.NoteFailure(new Uri(target, "/"), isOtherCluster: true));

@@ -83,7 +83,7 @@ internal sealed class NodeWebServer(
         PublishFastPath? fastPath = security is { Tokens: null, Tls: null } ? services.Create<PublishFastPath>(kinds.Publish) : null;
         _guard.CheckRoomFor(limits.Options.ConnectionsMax);
         return new ClientTransport(
-            _guard, services.GetRequiredService<IMemoryPoolFactory<byte>>(), node.Port, fastPath, AccountRule.ForClients(cluster));
+            _guard, services.GetRequiredService<IMemoryPoolFactory<byte>>(), node.Port, fastPath, AccountRule.ForClients(cluster, node));
     }
 
     private void Listen(KestrelServerOptions options)
@@ -124,7 +124,7 @@ internal sealed class NodeWebServer(
         services.Create<PeerRoutes>().Map(pipeline, PeerGate.Of(security, logger), _kafka);
         var options = new PeerServerOptions(
             addresses, node.PeerPort, security.Tls, limits.PeerConnections, connection => _guard.MayStay(connection, isOfNode: true),
-            pipeline.Build(), services.GetRequiredService<PeerEndpoint>(), AccountRule.ForPeers(cluster));
+            pipeline.Build(), services.GetRequiredService<PeerEndpoint>(), AccountRule.ForPeers(cluster, node));
         return new PeerServer(options, logger);
     }
 

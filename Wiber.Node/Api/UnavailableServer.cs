@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Wiber.Client.Security;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Watching;
@@ -55,7 +56,8 @@ internal static class UnavailableServer
         WebApplication server = builder.Build();
         server.Run(context =>
         {
-            context.Response.Headers.Connection = "close";
+            // The request that follows an owner's handshake needs the same connection.
+            context.Response.Headers.Connection = context.Request.Headers.ContainsKey(OwnerProof.Header) ? "keep-alive" : "close";
 
             // On other paths, clients take not_ready for a feature that the cluster lacks.
             bool isAboutNode = context.Request.Path.Value is "/v1/status" or "/readyz";

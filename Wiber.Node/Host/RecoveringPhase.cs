@@ -79,7 +79,7 @@ internal sealed class RecoveringPhase(NodeSession session, ClusterConfig current
         var server = new PeerServer(
             new PeerServerOptions(
                 session.Addresses, Node.PeerPort, security.Tls, new ResourceLimit(PeerConnectionsMax), _ => true, routes, null,
-                AccountRule.ForPeers(Cluster)),
+                AccountRule.ForPeers(Cluster, Node)),
             session.Logger);
         try
         {

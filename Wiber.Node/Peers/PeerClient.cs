@@ -36,8 +36,8 @@ internal sealed partial class PeerClient : IDisposable
     {
         _connector = connector;
         _secret = secret;
-        _http = new HttpClient(
-            new MembershipClaimHandler(() => Claim(), new IsolatedHttpHandler(isolation, connector.CreateHandler(IdleTimeout))))
+        var handler = new OwnerHandler(provesOwner => connector.CreateHandler(IdleTimeout, provesOwner));
+        _http = new HttpClient(new MembershipClaimHandler(() => Claim(), new IsolatedHttpHandler(isolation, handler)))
         {
             MaxResponseContentBufferSize = AnswerBytesMax,
             Timeout = AnswerTimeout,

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Http.Features;
+using Wiber.Client.Security;
 using Wiber.Client.Security.Accounts;
 
 namespace Wiber.Node.Peers;
@@ -160,8 +161,20 @@ internal sealed class PeerConnection(Socket socket, PeerServerOptions options, I
 
     private void Handle(HttpContext context)
     {
-        Task handling = _rejection is null ? options.Requests(context) : PeerGate.RejectAsync(context, _rejection.Reason);
-        handling.GetAwaiter().GetResult();
+        string? ownerStep = context.Request.Headers[OwnerProof.Header];
+        if (_rejection?.Challenge is { } challenge)
+        {
+            context.Response.Headers[OwnerProof.Header] = challenge.Respond(ownerStep);
+            _rejection = challenge.IsMet ? null : _rejection;
+        }
+
+        // The steps of a proof are HEAD requests, whose responses must have no body.
+        if (ownerStep is null)
+        {
+            Task handling = _rejection is null ? options.Requests(context) : PeerGate.RejectAsync(context, _rejection.Reason);
+            handling.GetAwaiter().GetResult();
+        }
+
         context.Features.GetRequiredFeature<IHttpResponseBodyFeature>().CompleteAsync().GetAwaiter().GetResult();
     }
 

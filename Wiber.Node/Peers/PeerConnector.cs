@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using Wiber.Client.Security;
 using Wiber.Client.Transport;
 
 namespace Wiber.Node.Peers;
@@ -32,14 +33,15 @@ internal sealed class PeerConnector(NodeTls? tls)
 
     /// <summary>Creates a connection pool that connects through this instance.</summary>
     /// <param name="idleTimeout">How long the pool keeps an unused connection.</param>
-    public SocketsHttpHandler CreateHandler(TimeSpan idleTimeout) => new()
+    /// <param name="provesOwner">Whether local connections begin with an <see cref="OwnerProof"/>.</param>
+    public SocketsHttpHandler CreateHandler(TimeSpan idleTimeout, bool provesOwner = false) => new()
     {
         ConnectTimeout = ConnectTimeout,
         PooledConnectionIdleTimeout = idleTimeout,
         UseProxy = false,
         UseCookies = false,
         AllowAutoRedirect = false,
-        ConnectCallback = ConnectAsync,
+        ConnectCallback = (context, token) => ConnectAsync(context, provesOwner, token),
     };
 
     /// <summary>Closes all connections to a host and port. Requests in flight on them fail.</summary>
@@ -54,7 +56,7 @@ internal sealed class PeerConnector(NodeTls? tls)
         }
     }
 
-    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, bool provesOwner, CancellationToken cancellationToken)
     {
         DnsEndPoint target = context.DnsEndPoint;
         IPAddress[] addresses = IPAddress.TryParse(target.Host, out IPAddress? literal)
@@ -75,7 +77,8 @@ internal sealed class PeerConnector(NodeTls? tls)
                     stream = new ThrottledStream(new PeerSocketStream(socket, () => Close(socket)), Isolation);
 
                     // The pool would keep its TLS options for life, and with them a certificate that has been replaced.
-                    return tls is null ? stream : await tls.AuthenticateAsync(stream, target.Host, cancellationToken);
+                    Stream connection = tls is null ? stream : await tls.AuthenticateAsync(stream, target.Host, cancellationToken);
+                    return provesOwner ? await ProveOwnerAsync(connection, socket, cancellationToken) : connection;
                 }
             }
             finally
@@ -88,6 +91,20 @@ internal sealed class PeerConnector(NodeTls? tls)
         }
 
         throw new SocketException((int)error);
+    }
+
+    private static async Task<Stream> ProveOwnerAsync(Stream connection, Socket socket, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await OwnerProof.SendAsync(connection, socket, cancellationToken);
+            return connection;
+        }
+        catch
+        {
+            await connection.DisposeAsync();
+            throw;
+        }
     }
 
     /// <summary>Returns the error instead of throwing it, for the reason that <see cref="PeerSocketStream"/> gives.</summary>

@@ -1,3 +1,4 @@
+using Wiber.Client.Transport;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Peers;
@@ -56,13 +57,13 @@ internal sealed class PeerNetwork : IAsyncDisposable
         _onFatal = onFatal;
 
         // A stream begins only when the peer has accepted it. The pool holds a connection only after a rejection or a timeout.
-        SocketsHttpHandler handler = Connector.CreateHandler(idleTimeout: TimeSpan.FromSeconds(1));
-        handler.Expect100ContinueTimeout = Timeout.InfiniteTimeSpan;
-        if (security.Tls is { } tls)
+        var handler = new OwnerHandler(provesOwner =>
         {
-            handler.PlaintextStreamFilter = tls.RequireNamedNodeAsync;
-        }
-
+            SocketsHttpHandler pool = Connector.CreateHandler(idleTimeout: TimeSpan.FromSeconds(1), provesOwner);
+            pool.Expect100ContinueTimeout = Timeout.InfiniteTimeSpan;
+            pool.PlaintextStreamFilter = security.Tls is { } tls ? tls.RequireNamedNodeAsync : null;
+            return pool;
+        });
         _http = new HttpMessageInvoker(
             new MembershipClaimHandler(() => Claim(), new IsolatedHttpHandler(traffic.Isolation, handler)), disposeHandler: true);
     }

@@ -37,10 +37,11 @@ internal sealed class LeaderExchange : IDisposable
     /// <param name="connector">Opens the connections, and closes those to a node that has gone silent.</param>
     /// <param name="clusterId">Returns this node's cluster, or null while it is unknown.</param>
     /// <param name="checkTimeout">Replaces <see cref="CheckTimeout"/>.</param>
-    public LeaderExchange(string self, PeerConnector connector, Func<string?> clusterId, TimeSpan? checkTimeout = null)
+    /// <param name="provesOwner">Whether local connections begin with the owner's proof. A forwarded body cannot be resent after a rejection.</param>
+    public LeaderExchange(string self, PeerConnector connector, Func<string?> clusterId, TimeSpan? checkTimeout = null, bool provesOwner = false)
     {
         _self = self;
-        SocketsHttpHandler handler = connector.CreateHandler(IdleTimeout);
+        SocketsHttpHandler handler = connector.CreateHandler(IdleTimeout, provesOwner);
         handler.PlaintextStreamFilter = (context, token) => ClusterHandshake.RunAsync(context.PlaintextStream, clusterId(), token);
         _http = new HttpMessageInvoker(handler);
         Checks = new NodeChecks(self, _http, checkTimeout ?? CheckTimeout);

@@ -1,3 +1,5 @@
+using Wiber.Client.Configuration;
+using Wiber.Client.Security.Accounts;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -15,7 +17,7 @@ namespace Wiber.Node.Api.Forwarding;
 /// </summary>
 internal sealed class LeaderForwarder(
     NodeId self, ReplicaLoop loop, Applier applier, Leadership leadership, NodeLimits limits, NodeAddresses addresses,
-    PeerNetwork network, ClusterGate cluster, CancellationToken stopping) : IDisposable
+    PeerNetwork network, ClusterGate cluster, ClusterConfig config, CancellationToken stopping) : IDisposable
 {
     /// <summary>Nodes that may be taken for the leader, one after the other, for one request.</summary>
     private const int LeadersMax = 3;
@@ -26,7 +28,8 @@ internal sealed class LeaderForwarder(
     private static readonly TimeSpan StatusPoll = TimeSpan.FromMilliseconds(10);
 
     // Most nodes never forward, and start faster without.
-    private readonly Lazy<LeaderExchange> _exchange = new(() => new LeaderExchange(self.Value, network.Connector, () => cluster.Id));
+    private readonly Lazy<LeaderExchange> _exchange = new(() =>
+        new LeaderExchange(self.Value, network.Connector, () => cluster.Id, provesOwner: AccountRule.ForClients(config) is not null));
 
     /// <summary>An endpoint whose requests, or some of them, only the leader can answer.</summary>
     public RequestDelegate ToLeader(RequestDelegate handle) => context =>

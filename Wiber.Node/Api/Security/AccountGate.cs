@@ -1,3 +1,4 @@
+using Wiber.Client.Security;
 using Wiber.Client.Security.Accounts;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
@@ -9,8 +10,15 @@ internal sealed class AccountGate(RequestDelegate next, AdmissionControl admissi
 {
     public Task InvokeAsync(HttpContext context)
     {
+        if (context.Features.Get<AccountRejection>() is not { } rejection || rejection.Challenge is { IsMet: true })
+        {
+            return next(context);
+        }
+
+        context.Response.Headers[OwnerProof.Header] = rejection.Challenge?.Respond(context.Request.Headers[OwnerProof.Header]);
+
         // As with tokens, health checks are open to every account.
-        if (context.Features.Get<AccountRejection>() is not { } rejection || context.Request.Path.Value is "/healthz" or "/readyz")
+        if (context.Request.Path.Value is "/healthz" or "/readyz")
         {
             return next(context);
         }
@@ -21,7 +29,7 @@ internal sealed class AccountGate(RequestDelegate next, AdmissionControl admissi
             admission.Audit.RejectedLogin(new ClientOrigin("http", context.Connection.RemoteIpAddress), rejection.Reason);
         }
 
-        throw new ProblemException(ProblemOf(rejection));
+        return ProblemWriter.WriteAsync(context, ProblemOf(rejection));
     }
 
     public static Problem ProblemOf(AccountRejection rejection) =>

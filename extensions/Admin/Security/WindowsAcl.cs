@@ -17,17 +17,28 @@ internal static class WindowsAcl
     ];
 
     /// <summary>Creates a file for the current user, and for the system and administrators, who can take any file anyway.</summary>
-    public static FileStream CreateOwnerOnly(string path)
+    public static FileStream CreateOwnerOnly(string path, params IEnumerable<IdentityReference> otherOwners)
     {
         var security = new FileSecurity();
         security.SetAccessRuleProtection(isProtected: true, preserveInheritance: false);
-        foreach (SecurityIdentifier owner in ListOwners())
+        foreach (IdentityReference owner in otherOwners.Concat(ListOwners()))
         {
             security.AddAccessRule(new FileSystemAccessRule(owner, FileSystemRights.FullControl, AccessControlType.Allow));
         }
 
         return Create(path, security);
     }
+
+    /// <summary>
+    /// Creates a file also for the accounts with full control of its folder. With Administrator protection, an elevated process has
+    /// another account than the user in whose folder it works.
+    /// </summary>
+    public static FileStream CreateForFolderOwners(string path) => CreateOwnerOnly(
+        path,
+        ListRules(new FileInfo(path).Directory!.GetAccessControl(AccessControlSections.Access))
+            .Where(rule => rule.AccessControlType == AccessControlType.Allow && rule.FileSystemRights.HasFlag(FileSystemRights.FullControl))
+            .Where(rule => !AllowsAllUsers(rule))
+            .Select(rule => rule.IdentityReference));
 
     /// <summary>Creates a file with the ACL of the file that it will replace.</summary>
     public static FileStream CreateLike(string path, string original)
@@ -110,10 +121,7 @@ internal static class WindowsAcl
     private static void Restrict<T>(T current, InheritanceFlags inheritance, Action<T> store)
         where T : FileSystemSecurity, new()
     {
-        FileSystemAccessRule[] rules =
-        [
-            .. current.GetAccessRules(includeExplicit: true, includeInherited: true, typeof(SecurityIdentifier)).Cast<FileSystemAccessRule>(),
-        ];
+        FileSystemAccessRule[] rules = ListRules(current);
         if (!rules.Any(AllowsAllUsers))
         {
             return;
@@ -130,6 +138,9 @@ internal static class WindowsAcl
 
         store(restricted);
     }
+
+    private static FileSystemAccessRule[] ListRules(FileSystemSecurity security) =>
+        [.. security.GetAccessRules(includeExplicit: true, includeInherited: true, typeof(SecurityIdentifier)).Cast<FileSystemAccessRule>()];
 
     private static bool AllowsAllUsers(FileSystemAccessRule rule) =>
         rule is { AccessControlType: AccessControlType.Allow, IdentityReference: SecurityIdentifier account } && AllUsers.Any(account.IsWellKnown);

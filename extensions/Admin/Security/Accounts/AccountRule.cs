@@ -13,38 +13,40 @@ internal sealed class AccountRule
     /// <summary>The remedy that admits every account.</summary>
     public const string Setting = "set allow_local_accounts = true under [security] in cluster.toml";
 
+    private const string UnknownAccount = "a client whose account is unknown (macOS 27 and WSL 1 report none)";
+
     private readonly string _subject;
     private readonly string _credentials;
+    private readonly NodeConfig? _node;
 
-    private AccountRule(string subject, string credentials) => (_subject, _credentials) = (subject, credentials);
+    private AccountRule(string subject, string credentials, NodeConfig? node) => (_subject, _credentials, _node) = (subject, credentials, node);
 
     /// <summary>Returns the rule for the client ports and the gateway, or null if they serve every account.</summary>
-    public static AccountRule? ForClients(ClusterConfig config) =>
-        config.Security is { Tokens: null, AllowLocalAccounts: false } ? new("this cluster has no tokens", "enable tokens") : null;
+    /// <param name="config">The cluster.</param>
+    /// <param name="node">The node whose folder keeps the secret of an <see cref="OwnerChallenge"/>; null for no challenge.</param>
+    public static AccountRule? ForClients(ClusterConfig config, NodeConfig? node = null) =>
+        config.Security is { Tokens: null, AllowLocalAccounts: false } ? new("this cluster has no tokens", "enable tokens", node) : null;
 
     /// <summary>Returns the rule for the peer port, or null. Tokens do not protect that port, so they do not lift its rule.</summary>
-    public static AccountRule? ForPeers(ClusterConfig config) => config is { Tls: null, Security: { PeerSecret: null, AllowLocalAccounts: false } }
-        ? new("this peer port has neither TLS nor peer_secret", "enable tokens with one of those")
-        : null;
+    public static AccountRule? ForPeers(ClusterConfig config, NodeConfig node) =>
+        config is { Tls: null, Security: { PeerSecret: null, AllowLocalAccounts: false } }
+            ? new("this peer port has neither TLS nor peer_secret", "enable tokens with one of those", node)
+            : null;
 
     /// <summary>Returns null if the connection is admitted, which includes those from other hosts.</summary>
     public AccountRejection? Check(EndPoint? client, EndPoint? server)
     {
-        LocalAccount? account = null;
-        if (client is IPEndPoint from && server is IPEndPoint to)
+        if (client is not IPEndPoint from || server is not IPEndPoint to)
         {
-            (from, to) = (Unmap(from), Unmap(to));
-
-            // A local client can bind to one of the machine's addresses and connect to another.
-            if (!IPAddress.IsLoopback(from.Address) && !IPAddress.IsLoopback(to.Address) && !from.Address.Equals(to.Address))
-            {
-                return null;
-            }
-
-            account = FindAccount(from, to);
+            return Check(account: null);
         }
 
-        return Check(account);
+        if (!OwnerProof.IsLocal(from, to) || Check(FindAccount(OwnerProof.Unmap(from), OwnerProof.Unmap(to))) is not { } rejection)
+        {
+            return null;
+        }
+
+        return _node is null ? rejection : rejection with { Challenge = new OwnerChallenge(_node.DataDirectory, from, to) };
     }
 
     /// <summary>Returns null if a local client is admitted.</summary>
@@ -58,13 +60,9 @@ internal sealed class AccountRule
 
         return new AccountRejection(
             $"{_subject}, so it serves only the account that started it and administrators, and not "
-            + $"{account?.Name ?? "a client whose account is unknown"}; {_credentials}, or {Setting}",
+            + $"{account?.Name ?? UnknownAccount}; {_credentials}, or {Setting}",
             IsAccountKnown: account is not null);
     }
-
-    /// <summary>A dual-mode socket reports the IPv4 addresses of a connection as IPv6 addresses.</summary>
-    private static IPEndPoint Unmap(IPEndPoint endPoint) =>
-        endPoint.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(endPoint.Address.MapToIPv4(), endPoint.Port) : endPoint;
 
     private static LocalAccount? FindAccount(IPEndPoint client, IPEndPoint server)
     {
@@ -85,7 +83,11 @@ internal sealed class AccountRule
 /// <summary>The connection feature that marks a connection as rejected by the <see cref="AccountRule"/>.</summary>
 /// <param name="Reason">The message for the client, with the remedies.</param>
 /// <param name="IsAccountKnown">False also for the owner's client that disconnected before the server accepted it.</param>
-internal sealed record AccountRejection(string Reason, bool IsAccountKnown);
+internal sealed record AccountRejection(string Reason, bool IsAccountKnown)
+{
+    /// <summary>Lifts the rejection of an HTTP connection once it is met; null if the server offers none.</summary>
+    public OwnerChallenge? Challenge { get; init; }
+}
 
 /// <summary>The account that owns a client's socket.</summary>
 /// <param name="Name">Its user ID or security identifier, for messages.</param>
@@ -98,7 +100,7 @@ internal sealed record LocalAccount(string Name, bool IsAdmitted)
 
     public static LocalAccount OfHiddenProcess(int id) => new(
         $"process {id}, whose account is hidden: Windows identifies another account's process, even an administrator's, "
-        + "only to a privileged server",
+        + "only to a privileged server, and Administrator protection gives an elevated terminal another account",
         IsAdmitted: false);
 
     [DllImport("libc")]

@@ -46,7 +46,8 @@ internal static class WindowsSocketOwner
 
             // The groups are the enabled ones, so an administrator must be elevated. SYSTEM is a member too.
             bool isAdministrator = account.Groups!.Contains(new SecurityIdentifier(WellKnownSidType.BuiltinAdministratorsSid, null));
-            return new LocalAccount($"account {account.User}", isAdministrator || account.User == own.User);
+            string name = $"account {account.User} (Administrator protection gives an elevated terminal another account)";
+            return new LocalAccount(name, isAdministrator || account.User == own.User);
         }
     }
 
