@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using Wiber.Client;
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Testing;
@@ -18,8 +20,9 @@ public sealed class AccountTests : IAsyncLifetime
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("wiber-accounts-").FullName;
-    private readonly int[] _ports = FreePorts.Pick(5);
+    private readonly int[] _ports = FreePorts.Pick(6);
     private Process? _gateway;
+    private bool _isLookupBroken;
 
     private string Cli => $"{_folder}/bin/wiber";
 
@@ -80,6 +83,43 @@ public sealed class AccountTests : IAsyncLifetime
         }
     }
 
+    [AccountsFact]
+    public async Task Without_the_lookup_and_a_home_directory_only_the_programs_of_the_owner_and_root_are_served()
+    {
+        _isLookupBroken = true;
+        NodeConfig node = await StartAsync(nodes: 3, new SecurityOptions());
+        ClusterConfig config = ClusterConfig.Load(ConfigPath);
+
+        // Without discovery, the followers forward the message to the leader.
+        foreach (NodeConfig each in config.Nodes)
+        {
+            string send = $"WIBER_DISCOVERY=false {Cli} send orders via-{each.Id} --config {each.ClientUri} && echo sent";
+            Assert.EndsWith("sent\n", await RunAsync(Owner, send), StringComparison.Ordinal);
+            Assert.Contains("allow_local_accounts", await RunAsync(Stranger, send), StringComparison.Ordinal);
+        }
+
+        using var client = new WiberClient([node.ClientUri], new WiberClientOptions { CallTimeout = Timeout });
+        await Task.WhenAll(Enumerable.Range(0, 20).Select(async _ => await client.PublishAsync("orders", OutgoingMessage.Text("root"))));
+
+        string[] stored = (await RunAsync(Owner, $"{Cli} receive orders")).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Assert.Equal(["via-n1", "via-n2", "via-n3", .. Enumerable.Repeat("root", 20)], stored.Select(line => line.Split(' ')[^1]));
+        foreach ((string command, string served) in ListProbes(node).Where(probe => !probe.Command.StartsWith(Cli, StringComparison.Ordinal)))
+        {
+            string rejection = await RunAsync(Owner, command);
+            Assert.Matches("account is unknown.*WSL 1.*; enable tokens.*, or set allow_local_accounts = true", rejection);
+            Assert.DoesNotContain(served, rejection, StringComparison.Ordinal);
+        }
+
+        // Only the file's own mode protects the secret in an open folder.
+        string secret = $"{node.DataDirectory}/owner.secret";
+        SystemCommand.Run("chmod", "a+rx", config.DataDirectory, node.DataDirectory);
+        Assert.Contains("Permission denied", await RunAsync(Stranger, $"LC_ALL=C cat {secret}"), StringComparison.Ordinal);
+        Assert.Contains("allow_local_accounts", await RunAsync(Stranger, $"{Cli} topics --config {node.ClientUri}"), StringComparison.Ordinal);
+
+        string report = $"{Cli} doctor &> doctor.txt; {Cli} status --json > status.txt && {Cli} backup all.wiberbackup > /dev/null";
+        Assert.Equal($"{secret}\n", await RunAsync(Owner, $"{report} && grep -rlFf {secret} {_folder} --exclude-dir=bin --exclude-dir=node"));
+    }
+
     /// <summary>A command for each port, and what it prints if it is served. Repeated POSTs on one connection take the fast path.</summary>
     private (string Command, string Served)[] ListProbes(NodeConfig node)
     {
@@ -113,11 +153,14 @@ public sealed class AccountTests : IAsyncLifetime
         SystemCommand.Run("chown", "-R", Owner, _folder);
         SystemCommand.Run("chmod", "-R", "a+rX", _folder);
 
-        Assert.EndsWith("started\n", await RunAsync(Owner, $"{Cli} up && echo started"), StringComparison.Ordinal);
-        _gateway = Process.Start("setpriv", ArgumentsOf(Owner, $"exec {Cli} gateway --port {_ports[2]} > /dev/null"));
+        Assert.EndsWith("started\n", await StartServerAsync(() => RunAsync(Owner, $"{Cli} up && echo started")), StringComparison.Ordinal);
+        string[] gateway = ArgumentsOf(Owner, $"exec {Cli} gateway --port {_ports[2]} > /dev/null");
+        _gateway = await StartServerAsync(() => Task.FromResult(Process.Start("setpriv", gateway)));
         await TestCluster.WaitUntilAsync(async () => await RunAsync(Owner, $"curl -s 127.0.0.1:{_ports[2]}/healthz") == "ok\n", "the gateway");
-        return addresses[0];
+        return ClusterConfig.Load(ConfigPath).Nodes[0];
     }
+
+    private Task<T> StartServerAsync<T>(Func<Task<T>> start) => _isLookupBroken ? HiddenSocketOwners.StartAsync(start) : start();
 
     private async Task<string> RunAsync(string user, string command)
     {
@@ -128,7 +171,8 @@ public sealed class AccountTests : IAsyncLifetime
     private string[] ArgumentsOf(string user, string command) =>
     [
         "--reuid", user, "--regid", user, "--clear-groups",
-        "env", "-C", _folder, $"HOME={_folder}", $"WIBER_NODE={_folder}/node/wiber-node", "no_proxy=*", "bash", "-c", command,
+        "env", "-C", _folder, $"HOME={(_isLookupBroken ? "/nonexistent" : _folder)}", $"WIBER_NODE={_folder}/node/wiber-node", "no_proxy=*",
+        "bash", "-c", command,
     ];
 }
 

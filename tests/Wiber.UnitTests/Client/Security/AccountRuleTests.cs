@@ -66,7 +66,7 @@ public sealed class AccountRuleTests
         ClusterConfig config = CreateConfig(new SecurityOptions { Tokens = tokens, PeerSecret = secret, AllowLocalAccounts = allowsAll });
 
         Assert.Equal(restrictsClients, AccountRule.ForClients(config) is not null);
-        Assert.Equal(restrictsPeers, AccountRule.ForPeers(config) is not null);
+        Assert.Equal(restrictsPeers, AccountRule.ForPeers(config, config.Nodes[0]) is not null);
     }
 
     [Fact]
