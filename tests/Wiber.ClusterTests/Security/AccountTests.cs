@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.WebSockets;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
@@ -99,6 +100,8 @@ public sealed class AccountTests : IAsyncLifetime
         }
 
         using var client = new WiberClient([node.ClientUri], new WiberClientOptions { CallTimeout = Timeout });
+        using WebSocket stream = await client.OpenWebSocketAsync(node.ClientUri, "/v1/topics/orders/stream");
+        Assert.Equal(WebSocketState.Open, stream.State);
         await Task.WhenAll(Enumerable.Range(0, 20).Select(async _ => await client.PublishAsync("orders", OutgoingMessage.Text("root"))));
 
         string[] stored = (await RunAsync(Owner, $"{Cli} receive orders")).Split('\n', StringSplitOptions.RemoveEmptyEntries);
