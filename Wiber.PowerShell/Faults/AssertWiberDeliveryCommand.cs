@@ -21,7 +21,7 @@ namespace Wiber.PowerShell.Faults;
 /// Checks that each number is stored once.
 /// </example>
 /// <example>
-/// <code>@{ Order = 1 }, @{ Order = 2 } | Send-WiberMessage sales; $billed = Receive-WiberMessage sales -Group billing | ForEach-Object { $_.Payload.Order }; Assert-WiberDelivery sales -Group billing -By { $_.Payload.Order } -Result { $billed } -Once -InOrder</code>
+/// <code>@{ Order = 1 }, @{ Order = 2 } | Send-WiberMessage sales; Receive-WiberMessage sales -Group billing | ForEach-Object { Add-Content billed.txt $_.Payload.Order }; Assert-WiberDelivery sales -Group billing -By { $_.Payload.Order } -Result { Get-Content billed.txt } -Once -InOrder</code>
 /// Checks that each order was billed once, in order.
 /// </example>
 [Cmdlet(VerbsLifecycle.Assert, "WiberDelivery")]

@@ -29,7 +29,7 @@ namespace Wiber.PowerShell.Groups;
 /// </example>
 /// <example>
 /// <code>
-/// Receive-WiberMessage orders -Queue labeling | ForEach-Object { $_.Payload }
+/// Receive-WiberMessage orders -Queue labeling | ForEach-Object { Write-Host $_.Payload }
 /// (Wait-WiberConsumerGroup labeling -PassThru).Dead
 /// </code>
 /// Processes jobs, waits for the other workers of the queue, and returns the number of dead letters.

@@ -7,7 +7,7 @@ using Wiber.PowerShell.Pipeline;
 namespace Wiber.PowerShell.Handlers;
 
 /// <summary>
-/// The <c>$LASTEXITCODE</c> of a handler's runspace. It finds a nonzero <c>exit</c> whose code is never read. Create it on the
+/// The <c>$LASTEXITCODE</c> of a handler or a consumer. It finds a nonzero <c>exit</c> whose code is never read. Create it on the
 /// runspace's thread.
 /// </summary>
 /// <remarks>
@@ -42,6 +42,8 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
 
     /// <summary>The last exit of the outermost script file, or null. Only its code would be that of <c>pwsh -File</c>.</summary>
     public ScriptExit? OutermostExit { get; private set; }
+
+    public bool IsExiting => !_unwinding.IsEmpty;
 
     /// <summary>Whether anything but a script's exit has set the variable.</summary>
     public bool WasSetByProgram { get; private set; }

@@ -16,6 +16,8 @@ internal sealed class CommitGuard : IDisposable
         "Handle the error with try and catch, or decide for each message with -ManualCommit.",
         EndsPipeline: true);
 
+    public static readonly Failure Abandoned = NotCommitted with { Action = "Skip a message with return, or stop with -MaxMessages." };
+
     private readonly WiberCommand _consumer;
     private readonly PSCmdlet[] _downstream;
     private readonly List<PSCmdlet> _prompting;
@@ -46,6 +48,9 @@ internal sealed class CommitGuard : IDisposable
     /// <summary>A command that may have prompted since the last commit. PowerShell does not report the response.</summary>
     public string? Prompter { get; private set; }
 
+    /// <summary>Whether an exit statement is ending the pipeline of a consumer that commits automatically.</summary>
+    public bool IsExiting => _errors is { IsExiting: true };
+
     private int SkipCount => _ignoresWhatIf ? WiberCommand.DeclineCount : WiberCommand.SkipCount;
 
     public static IEnumerable<Ast> BlocksOf(PSCmdlet command) => command.MyInvocation.BoundParameters.Values
@@ -58,7 +63,7 @@ internal sealed class CommitGuard : IDisposable
     /// <summary>Starts to observe the commands that the pipeline calls, and optionally its errors.</summary>
     public void Watch(bool includesErrors)
     {
-        _errors = includesErrors ? new ErrorWatch(_consumer, _downstream.Append(_consumer)) : null;
+        _errors = includesErrors ? new ErrorWatch(_consumer) : null;
         _consumer.SessionState.InvokeCommand.PostCommandLookupAction += InspectCall;
     }
 
@@ -77,13 +82,6 @@ internal sealed class CommitGuard : IDisposable
         return _ignoresWhatIf ? null : CallerPreferences.FindWhatIf(_consumer) ?? piped.Concat(inScripts).FirstOrDefault();
     }
 
-    /// <summary>Returns a part of a -Parallel block that may skip its work. <see cref="Watch"/> does not reach other runspaces.</summary>
-    public Ast? FindHiddenWhatIf() => _downstream
-        .Where(each => !_ignoresWhatIf && each.MyInvocation.MyCommand.Name == "ForEach-Object")
-        .Select(each => each.MyInvocation.BoundParameters.GetValueOrDefault("Parallel")).OfType<ScriptBlock>()
-        .Select(block => new ScriptSwitches(block.Ast, ScriptSwitches.WhatIf, _consumer).FindPossibleUse())
-        .FirstOrDefault(part => part is not null);
-
     /// <summary>Returns a command of the pipeline that may prompt. Only its last response is known.</summary>
     public string? FindPromptingCommand() => _prompting
         .Where(each => each is not WiberCommand && FindMetadata(each.MyInvocation.MyCommand) is { } metadata
@@ -93,9 +91,9 @@ internal sealed class CommitGuard : IDisposable
     /// <summary>Returns why the messages that the pipeline has taken must not be committed, or null.</summary>
     public string? FindProblem()
     {
-        if (_errors?.FindFirst() is { } error)
+        if (_errors?.FindFirst() is { } failure)
         {
-            return $"the pipeline wrote an error: {error} (if that is expected, catch it, or give its command -ErrorAction Ignore)";
+            return failure;
         }
 
         if (_dryRun is not null)
@@ -113,18 +111,22 @@ internal sealed class CommitGuard : IDisposable
     /// <param name="isProcessed">Whether the pipeline has finished it, so that the user can confirm the commit.</param>
     public CommandException? Check(Message message, bool isProcessed)
     {
+        _errors?.EnableProgramErrors();
         string? problem = FindProblem();
         if (problem is null && isProcessed && (_confirm ?? Prompter is not null))
         {
             Prompter = null;
-            bool isConfirmed = _consumer.ShouldContinue($"Commit {Describe()}?", "Confirm", ref _yesToAll, ref _noToAll);
+            bool isConfirmed = _consumer.ShouldContinue($"Commit {Describe(message)}?", "Confirm", ref _yesToAll, ref _noToAll);
             problem = isConfirmed ? null : "the commit was declined";
         }
 
-        return problem is null ? null : new CommandException(NotCommitted, $"receiving stopped at {Describe()}, because {problem}");
-
-        string Describe() => $"message {message.Topic}[{message.Partition}]@{message.Offset}";
+        return problem is null ? null : Stop(NotCommitted, message, problem);
     }
+
+    public static CommandException Stop(Failure failure, Message message, string problem) =>
+        new(failure, $"receiving stopped at {Describe(message)}, because {problem}");
+
+    private static string Describe(Message message) => $"message {message.Topic}[{message.Partition}]@{message.Offset}";
 
     private static string NameOf(PSCmdlet command) => command.MyInvocation.MyCommand.Name;
 

@@ -1,4 +1,3 @@
-using System.Management.Automation;
 using System.Runtime.InteropServices;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
@@ -13,11 +12,9 @@ namespace Wiber.PowerShell.Messages;
 /// </summary>
 internal sealed class DeferredCommit(WiberCommand cmdlet, CommitGuard guard)
 {
-    private const string ExitCode = "global:LASTEXITCODE";
-
     private readonly nint _exceptionAtStart = Marshal.GetExceptionPointers();
-    private readonly object? _exitCodeAtStart = cmdlet.GetVariableValue(ExitCode);
-    private readonly PipelineStage[] _stages = [.. EngineInternals.FindStages(cmdlet.CommandRuntime).Where(each => !each.IsOuter)];
+    private readonly bool _hasSimpleStage =
+        EngineInternals.FindStages(cmdlet.CommandRuntime).Any(each => each is { Cmdlet: null, IsOuter: false });
 
     /// <summary>Whether the cmdlet has written all of its messages, so that the end blocks of later commands run.</summary>
     public bool HasEnded { get; set; }
@@ -48,24 +45,16 @@ internal sealed class DeferredCommit(WiberCommand cmdlet, CommitGuard guard)
         cmdlet.TellFromDispose(new CommandException(failure, $"the messages were not committed, because {problem}"), failure);
     }
 
-    /// <summary>PowerShell records a failure in the end block of a cmdlet, but not in that of a simple function or a program.</summary>
+    /// <summary>PowerShell records a failure in the end block of a cmdlet, but not in that of a simple function.</summary>
     private string? FindLateProblem()
     {
         nint exception = Marshal.GetExceptionPointers();
         if (exception != 0 && exception != _exceptionAtStart)
         {
-            return "break, continue or exit ended the pipeline";
+            return "break or continue ended the pipeline";
         }
 
-        // Each assignment boxes the exit code again.
-        object? exitCode = cmdlet.GetVariableValue(ExitCode);
-        bool hasExited = exitCode is int and not 0 && !ReferenceEquals(exitCode, _exitCodeAtStart);
-        if (hasExited && Array.Exists(_stages, each => each.Cmdlet is null or { MyInvocation.MyCommand: ExternalScriptInfo }))
-        {
-            return $"a program or script exited with {exitCode}";
-        }
-
-        if (cmdlet.GetVariableValue("?") is false && Array.Exists(_stages, each => each.Cmdlet is null))
+        if (cmdlet.GetVariableValue("?") is false && _hasSimpleStage)
         {
             return "the last statement of the pipeline failed";
         }

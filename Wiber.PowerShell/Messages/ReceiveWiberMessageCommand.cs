@@ -1,8 +1,6 @@
 using System.Management.Automation;
 using System.Management.Automation.Runspaces;
-using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Reading;
 using Wiber.PowerShell.Completion;
@@ -29,10 +27,10 @@ namespace Wiber.PowerShell.Messages;
 /// If every later command finishes one message before it takes the next, as ForEach-Object and Send-WiberMessage do, the messages are
 /// committed as they finish (with -Group, about once a second). Otherwise they are committed when the whole pipeline has ended without
 /// an error, which rules out -Queue and an endless -Wait. An error, a skipped action or Ctrl+C stops the cmdlet, and the uncommitted
-/// messages are redelivered. Inside a script block, an exit code is not an error, so write ./work.ps1 || $(throw 'failed').
+/// messages are redelivered. As in a handler, the nonzero exit code of a program or script is a failure.
 ///
 /// To receive messages into a variable, parentheses or a foreach statement, add -ManualCommit and call Commit() on each one, or add
-/// -AtMostOnce.
+/// -AtMostOnce. The same applies to the output of a script block that only selects or converts them.
 ///
 /// A dry run commits nothing: with -WhatIf on this cmdlet, on the calling function or on a later command of the pipeline, the cmdlet
 /// returns the messages after the committed offsets without joining the group or waiting. In a queue, these can include jobs that
@@ -52,7 +50,7 @@ namespace Wiber.PowerShell.Messages;
 /// Reads messages in the order of their sender timestamps instead of the order in which they were stored.
 /// </example>
 /// <example>
-/// <code>Receive-WiberMessage orders -Group billing -MaxMessages 100 | ForEach-Object { "billed $($_.Payload)" }</code>
+/// <code>Receive-WiberMessage orders -Group billing -MaxMessages 100 | ForEach-Object { Write-Host "billed $($_.Payload)" }</code>
 /// Consumes up to 100 messages that the group has not processed yet.
 /// </example>
 /// <example>
@@ -243,13 +241,27 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
     internal override void End() => _deferred?.HasEnded = true;
 
+    // A stray break or continue would have ended the script too, but with exit code 0.
+    internal override bool EndsScript(Failure failure) => failure == CommitGuard.Abandoned;
+
     internal override string SuggestRemedy(Failure failure) =>
         failure.Id == "UnknownTopic" && (Queue ?? Group) is not null ? " - to wait for it, add -Wait" : base.SuggestRemedy(failure);
 
     internal override void DisposeConnections()
     {
-        _guard?.Dispose();
-        _deferred?.Finish(_staying);
+        using (_guard)
+        {
+            if (_guard is { IsExiting: true })
+            {
+                Failure failure = CommitGuard.NotCommitted;
+                TellFromDispose(new CommandException(failure, "exit ended the pipeline before all messages were committed"), failure);
+            }
+            else
+            {
+                _deferred?.Finish(_staying);
+            }
+        }
+
         LeaveLingering();
         Task.Run(() => Task.WhenAll(_staying.Select(each => each.CloseAsync(FindCloseTimeout()).AsTask())))
             .GetAwaiter().GetResult();
@@ -257,6 +269,8 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
     }
 
     private TimeSpan? IdleTimeout => (TimeSpan?)Timeout;
+
+    private bool Ends => !Wait || Timeout is not null;
 
     private TimeSpan FindCloseTimeout() => StopToken.IsCancellationRequested ? StopPatience : System.Threading.Timeout.InfiniteTimeSpan;
 
@@ -337,7 +351,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
     private void Consume()
     {
-        bool isEndless = Wait && Timeout is null && MaxMessages is null;
+        bool isEndless = !Ends && MaxMessages is null;
         if (!ManualCommit && !AtMostOnce && CommitPlan.CommitsAtEnd(this, _guard!, Queue is not null, isEndless))
         {
             _deferred ??= new DeferredCommit(this, _guard!);
@@ -392,12 +406,12 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         ClusterConnection connection = Connect();
         ParallelThrottle? throttle = _throttle ??= ParallelThrottle.Attach(CommandRuntime);
         GroupConsumer worker = Join(connection);
+        var end = new GroupEnd(connection.Client, worker, Topic, Timeout is not null);
         try
         {
             Announce(worker);
             Write(
-                token => IdleEnd.ReadAsync(
-                    worker.ReceiveAsync, IdleTimeout, Wait || Timeout is not null ? null : IsEndAsync, token),
+                token => IdleEnd.ReadAsync(worker.ReceiveAsync, IdleTimeout, Ends ? IsEndAsync : null, token),
                 message => new WiberGroupMessage(
                     message,
                     AsJson,
@@ -422,9 +436,7 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
         // A script block that is still running may acknowledge a job, and so unblock the next one of its key.
         async Task<bool> IsEndAsync(CancellationToken token) =>
-            throttle?.IsIdle != false
-            && await GroupEnd.FindAsync(connection.Client, worker, token).ConfigureAwait(false) is not null
-            && await worker.IsQueueDrainedAsync(token).ConfigureAwait(false);
+            (Timeout is not null || throttle?.IsIdle != false) && await end.IsReachedAsync(token).ConfigureAwait(false);
     }
 
     private void ReceiveInGroup()
@@ -433,17 +445,14 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
         bool isParallel = EngineInternals.FindParallel(CommandRuntime) is not null;
         ClusterConnection connection = Connect();
         GroupConsumer consumer = Join(connection);
+        var end = new GroupEnd(connection.Client, consumer, Topic, Timeout is not null);
         ManualCommits? commits = ManualCommit ? new ManualCommits(consumer, () => connection.Reopen(warn: null), _session) : null;
         bool needsStart = (FetchStart?)From == FetchStart.Latest && (ManualCommit || _deferred is not null);
         try
         {
             Announce(consumer);
             Write(
-                token => IdleEnd.ReadAsync(
-                    consumer.ReceiveAsync,
-                    IdleTimeout,
-                    Wait || Timeout is not null ? null : ending => GroupEnd.IsReachedAsync(connection.Client, consumer, ending),
-                    token),
+                token => IdleEnd.ReadAsync(consumer.ReceiveAsync, IdleTimeout, Ends ? end.IsReachedAsync : null, token),
                 Wrap,
                 consumer.MarkDone);
         }
@@ -504,6 +513,10 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
 
                 throw;
             }
+            catch (LoopFlowException jump) when (markDone is not null && (jump is ContinueException || !(ManualCommit || AtMostOnce)))
+            {
+                throw CommitGuard.Stop(CommitGuard.Abandoned, message, "break or continue left the pipeline; use return to skip a message");
+            }
 
             if (guard?.Check(message, isProcessed: _deferred is null) is { } error)
             {
@@ -547,39 +560,6 @@ public sealed class ReceiveWiberMessageCommand : MessageReadCommand
                     "Remove the parameter, and filter with Where-Object instead.",
                     EndsPipeline: true),
                 $"-{name} cannot be used with -{ParameterSetName}, because a consumer group receives every message of the topic");
-        }
-    }
-}
-
-/// <summary>Finds out whether a member has received everything that its group has before it.</summary>
-internal static class GroupEnd
-{
-    /// <summary>True if the group is not changing hands and the member is at the end of each of its partitions.</summary>
-    public static async Task<bool> IsReachedAsync(
-        WiberClient client, GroupConsumer consumer, CancellationToken cancellationToken)
-    {
-        if (await FindAsync(client, consumer, cancellationToken).ConfigureAwait(false) is not { } group)
-        {
-            return false;
-        }
-
-        GroupPartition[] own = group.Partitions.Where(each => each.Member == consumer.Member).ToArray();
-        return group.State == "stable"
-            && own.Length > 0 == consumer.Partitions.Count > 0
-            && own.All(each => consumer.HasReached(new PartitionRef(each.Topic, each.Partition), each.EndOffset));
-    }
-
-    /// <summary>Returns null for a deleted group, which the consumer handles.</summary>
-    /// <exception cref="WiberApiException">The cluster is unavailable, which the consumer would retry indefinitely.</exception>
-    public static async Task<GroupDescription?> FindAsync(WiberClient client, GroupConsumer consumer, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await client.GetGroupAsync(consumer.Group, cancellationToken).ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.Code == WiberErrorCodes.UnknownGroup)
-        {
-            return null;
         }
     }
 }

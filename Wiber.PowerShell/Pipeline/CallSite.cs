@@ -14,43 +14,32 @@ internal static class CallSite
 
     private static readonly ConditionalWeakTable<IScriptExtent, CommandAst[]> Calls = [];
 
-    /// <summary>Returns the calls in a statement, and those that have it as an argument.</summary>
-    public static CommandAst[] FindCalls(IScriptExtent position) => Calls.GetValue(position, ParseCalls);
-
     /// <summary>Returns the calls of a command in the statement that the calling thread's script is running.</summary>
     public static IEnumerable<CommandAst> FindRunningCalls(string name) =>
-        Runspace.DefaultRunspace.Debugger.GetCallStack().Take(1).SelectMany(frame => FindCalls(frame.Position))
+        Runspace.DefaultRunspace.Debugger.GetCallStack().Take(1).SelectMany(frame => Calls.GetValue(frame.Position, ParseCalls))
             .Where(call => call.GetCommandName()?.Equals(name, StringComparison.OrdinalIgnoreCase) != false);
 
-    /// <summary>Returns the calls in the pipeline of a command.</summary>
-    public static IEnumerable<CommandAst> FindPipedCalls(InvocationInfo invocation) =>
-        EngineInternals.PositionOf(invocation) is { } call && FindPipeline(call) is { } pipeline
-            ? pipeline.PipelineElements.OfType<CommandAst>()
-            : [];
-
     /// <summary>Returns the command that a call names with a constant, or null.</summary>
-    public static CommandInfo? FindCommand(CommandAst call, PSCmdlet cmdlet) => FindCommand(call.GetCommandName(), cmdlet);
-
-    /// <summary>Returns the script file of a call, whose path may contain variables, or null.</summary>
-    public static ExternalScriptInfo? FindScriptFile(CommandAst call, PSCmdlet cmdlet)
+    public static CommandInfo? FindCommand(CommandAst call, PSCmdlet cmdlet)
     {
-        string? path = call.CommandElements[0] switch
-        {
-            VariableExpressionAst variable => Read(variable),
-            ExpandableStringExpressionAst text => text.NestedExpressions.OfType<VariableExpressionAst>()
-                .Aggregate(text.Value, (expanded, each) => expanded.Replace(each.Extent.Text, Read(each), StringComparison.Ordinal)),
-            _ => call.GetCommandName(),
-        };
-        return FindCommand(path, cmdlet) as ExternalScriptInfo;
-
-        string Read(VariableExpressionAst variable) => $"{cmdlet.GetVariableValue(variable.VariablePath.UserPath)}";
+        string? name = call.GetCommandName();
+        CommandInfo? command = string.IsNullOrEmpty(name) ? null : cmdlet.InvokeCommand.GetCommand(name, CommandTypes.All);
+        return (command as AliasInfo)?.ResolvedCommand ?? command;
     }
 
-    /// <summary>Whether a call's pipeline ends in Out-Null or a file, neither of which PowerShell runs as one of its commands.</summary>
-    public static bool IsRedirected(InvocationInfo invocation) =>
-        EngineInternals.PositionOf(invocation) is { } call && FindPipeline(call)?.PipelineElements[^1] is CommandAst last
-        && (string.Equals(last.GetCommandName(), "Out-Null", StringComparison.OrdinalIgnoreCase)
-            || last.Redirections.Any(each => each.FromStream is RedirectionStream.Output or RedirectionStream.All));
+    /// <summary>Returns Out-Null or Out-File if a call's pipeline ends in one that PowerShell does not run as a command.</summary>
+    public static string? FindRedirection(InvocationInfo invocation)
+    {
+        if (EngineInternals.PositionOf(invocation) is not { } call || FindPipeline(call)?.PipelineElements[^1] is not CommandAst last)
+        {
+            return null;
+        }
+
+        FileRedirectionAst? file = last.Redirections.OfType<FileRedirectionAst>()
+            .FirstOrDefault(each => each.FromStream is RedirectionStream.Output or RedirectionStream.All);
+        string? target = (file?.Location.Extent.Text ?? last.GetCommandName())?.ToUpperInvariant();
+        return target is "$NULL" or "OUT-NULL" ? "Out-Null" : file is null ? null : "Out-File";
+    }
 
     /// <summary>Finds a loop over the cmdlet's output that starts only after the cmdlet has ended.</summary>
     /// <returns>The loop, or null if there is none.</returns>
@@ -63,12 +52,6 @@ internal static class CallSite
     /// </summary>
     public static bool IsStatusTested(InvocationInfo invocation) =>
         EngineInternals.PositionOf(invocation) is { } call && FindPipeline(call) is { } pipeline && IsStatusTested(pipeline);
-
-    private static CommandInfo? FindCommand(string? name, PSCmdlet cmdlet)
-    {
-        CommandInfo? command = string.IsNullOrEmpty(name) ? null : cmdlet.InvokeCommand.GetCommand(name, CommandTypes.All);
-        return (command as AliasInfo)?.ResolvedCommand ?? command;
-    }
 
     private static bool IsStatusTested(Ast node) => node.Parent switch
     {
@@ -124,6 +107,7 @@ internal static class CallSite
         _ => IsOutsideBranches(node.Parent, statement),
     };
 
+    /// <summary>Returns the calls in a statement, and those that have it as an argument.</summary>
     private static CommandAst[] ParseCalls(IScriptExtent position)
     {
         Ast script = Parser.ParseInput(position.StartScriptPosition.GetFullScript() ?? "", out _, out _);

@@ -41,7 +41,7 @@ internal static class EngineInternals
     private static readonly MemberInfo? Error = Find(Core + "Internal.PipelineProcessor", "_firstTerminatingError", Consumers | Handlers);
     private static readonly MemberInfo? Commands = Find(Core + "Internal.PipelineProcessor", "_commands", Handlers);
     private static readonly MemberInfo? Context = Find(Core + "Runspaces.Runspace", "ExecutionContext", Consumers | Handlers);
-    private static readonly MemberInfo? CurrentProcessor = Find(Core + "ExecutionContext", "CurrentCommandProcessor", Handlers);
+    private static readonly MemberInfo? CurrentProcessor = Find(Core + "ExecutionContext", "CurrentCommandProcessor", Consumers | Handlers);
     private static readonly MemberInfo? RunningPipeline = Find(Core + "Runspaces.Runspace", "GetCurrentlyRunningPipeline", Handlers);
     private static readonly MemberInfo? Stopper = Find(Core + "Runspaces.LocalPipeline", "_stopper", Handlers);
     private static readonly MemberInfo? StopperLock = Find(Core + "Runspaces.PipelineStopper", "_syncRoot", Handlers);
@@ -49,9 +49,9 @@ internal static class EngineInternals
     private static readonly MemberInfo? Stop = Find(Core + "Runspaces.PipelineStopper", "Stop", Handlers);
     private static readonly MemberInfo? NativeProcess = Find(Core + "NativeCommandProcessor", "_nativeProcess", Handlers);
     private static readonly MemberInfo? State = Find(Core + "ExecutionContext", "SessionState", Consumers | Handlers);
-    private static readonly MemberInfo? TopState = Find(Core + "ExecutionContext", "TopLevelSessionState", Handlers);
-    private static readonly MemberInfo? GlobalScope = Find(Core + "SessionStateInternal", "GlobalScope", Handlers);
-    private static readonly MemberInfo? Variables = Find(Core + "SessionStateScope", "Variables", Handlers);
+    private static readonly MemberInfo? TopState = Find(Core + "ExecutionContext", "TopLevelSessionState", Consumers | Handlers);
+    private static readonly MemberInfo? GlobalScope = Find(Core + "SessionStateInternal", "GlobalScope", Consumers | Handlers);
+    private static readonly MemberInfo? Variables = Find(Core + "SessionStateScope", "Variables", Consumers | Handlers);
     private static readonly MemberInfo? TaskName = Find(Core + "PSTasks.PSTaskBase", "RunspaceName", Handlers);
     private static readonly MemberInfo? Primary = Find(Core + "Runspaces.Runspace", "PrimaryRunspace", Handlers);
     private static readonly MemberInfo? AllRunspaces = Find(Core + "Runspaces.Runspace", "RunspaceList", Handlers);
@@ -70,10 +70,12 @@ internal static class EngineInternals
     /// <summary>All runspaces of this process.</summary>
     public static IEnumerable<Runspace> Runspaces => (IEnumerable<Runspace>)((PropertyInfo)AllRunspaces!).GetValue(null)!;
 
+    public static IDictionary Globals => (IDictionary)Read(Runspace.DefaultRunspace, Context, TopState, GlobalScope, Variables)!;
+
     /// <summary>The global variables of the calling thread's runspace if it belongs to ForEach-Object -Parallel, otherwise null.</summary>
     public static IDictionary? ParallelGlobals =>
         Runspace.DefaultRunspace?.Name?.StartsWith((string)((FieldInfo)TaskName!).GetValue(null)!, StringComparison.Ordinal) is true
-            ? (IDictionary?)Read(Runspace.DefaultRunspace, Context, TopState, GlobalScope, Variables)
+            ? Globals
             : null;
 
     /// <summary>

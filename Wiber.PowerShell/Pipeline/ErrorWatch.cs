@@ -1,54 +1,96 @@
 using System.Collections;
 using System.Management.Automation;
-using System.Management.Automation.Language;
 using System.Runtime.ExceptionServices;
+using Wiber.PowerShell.Handlers;
 
 namespace Wiber.PowerShell.Pipeline;
 
 /// <summary>
-/// Finds the first error that the calling thread's script writes. A cmdlet cannot read the error stream, so this reads <c>$Error</c>,
-/// without the errors that a script has caught or silenced.
+/// Finds the first failure of the calling thread's script. A cmdlet cannot read the error stream, so this reads <c>$Error</c>, without
+/// the errors that a script has caught. Exit codes count through the same two variables as in a handler.
 /// </summary>
 internal sealed class ErrorWatch : IDisposable
 {
-    private const int ErrorsKept = 256;
+    private const string ProgramErrors = "PSNativeCommandUseErrorActionPreference";
+    private const string ExitCode = "LASTEXITCODE";
 
     private readonly int _thread = Environment.CurrentManagedThreadId;
+    private readonly IDictionary _globals = EngineInternals.Globals;
+    private readonly Dictionary<PSVariable, object?> _preferences = [];
+    private readonly PSVariableIntrinsics _variables;
     private readonly IList _errors;
-    private readonly IScriptExtent?[] _pipeline;
-    private HashSet<object?> _seen;
-    private object? _newest;
+    private readonly PSObject? _start;
+    private readonly ExitCodeVariable _exitCode;
+    private readonly bool _ownsExitCode;
     private string? _first;
 
-    /// <param name="cmdlet">Provides the session.</param>
-    /// <param name="pipeline">The commands whose errors count even if they are silenced.</param>
-    public ErrorWatch(PSCmdlet cmdlet, IEnumerable<PSCmdlet> pipeline)
+    public ErrorWatch(PSCmdlet cmdlet)
     {
-        _errors = (IList)cmdlet.GetVariableValue("global:Error");
-        _pipeline = [.. pipeline.Select(each => EngineInternals.PositionOf(each.MyInvocation))];
-        _seen = Snapshot();
+        _variables = cmdlet.SessionState.PSVariable;
+        _errors = (IList)_variables.GetValue("global:Error");
+
+        // PowerShell does not record an error whose exception is that of the newest entry, unless the entry is a PSObject.
+        if (_errors.Count > 0)
+        {
+            _start = PSObject.AsPSObject(_errors[0]);
+            _errors.Insert(0, _start);
+        }
+
+        // An enclosing handler or consumer has installed the variable already.
+        _ownsExitCode = _globals[ExitCode] is not ExitCodeVariable;
+        _exitCode = _globals[ExitCode] as ExitCodeVariable ?? new() { Value = _variables.GetValue($"global:{ExitCode}") };
+        _globals[ExitCode] = _exitCode;
+        Enable(_globals[ProgramErrors] as PSVariable);
+        EnableProgramErrors();
         AppDomain.CurrentDomain.FirstChanceException += ExcludeRethrown;
     }
 
-    /// <summary>Returns the text of the error, or null.</summary>
+    public bool IsExiting => _exitCode.IsExiting;
+
+    /// <summary>Makes a program's exit code an error again. A block that turns this off does so in its caller's scope.</summary>
+    public void EnableProgramErrors() => Enable(_variables.Get(ProgramErrors));
+
+    /// <summary>Describes the failure, or returns null.</summary>
     public string? FindFirst()
     {
-        if (_first is null && _errors.Count > 0 && !ReferenceEquals(_errors[0], _newest))
+        if (FindError() is { } error)
         {
-            object[] added = [.. _errors.Cast<object>().Where(each => each is not PSObject && !_seen.Contains(each))];
-            _first = added.Length >= ErrorsKept ? "more errors than $Error keeps" : added.LastOrDefault(IsWritten)?.ToString();
-            _seen = Snapshot();
-            _newest = _errors[0];
+            return $"the pipeline wrote an error: {error} (if that is expected, catch it, or give its command -ErrorAction Ignore; "
+                + $"for a program, set ${ProgramErrors} to $false in the block)";
         }
 
-        return _first;
+        return _exitCode.Failure is { } exit ? $"a script exited with {exit.Code} (if that is expected, follow its call with ||)" : null;
     }
 
-    public void Dispose() => AppDomain.CurrentDomain.FirstChanceException -= ExcludeRethrown;
+    public void Dispose()
+    {
+        AppDomain.CurrentDomain.FirstChanceException -= ExcludeRethrown;
+        _errors.Remove(_start);
+        foreach ((PSVariable preference, object? value) in _preferences)
+        {
+            preference.Value = value;
+        }
+
+        if (_ownsExitCode)
+        {
+            _exitCode.Dispose();
+            _globals[ExitCode] = new PSVariable(ExitCode, _exitCode.Value);
+        }
+    }
 
     private static Exception? ExceptionOf(object? entry) => (entry as ErrorRecord)?.Exception ?? entry as Exception;
 
-    private HashSet<object?> Snapshot() => new(_errors.Cast<object?>(), ReferenceEqualityComparer.Instance);
+    private void Enable(PSVariable? preference)
+    {
+        if (preference is { Value: not true })
+        {
+            _preferences.TryAdd(preference, preference.Value);
+            preference.Value = true;
+        }
+    }
+
+    private string? FindError() => _first ??=
+        _errors.Cast<object>().TakeWhile(each => each != _start).LastOrDefault(each => each is not PSObject)?.ToString();
 
     /// <summary>
     /// PowerShell records a terminating error, and then either writes it or rethrows it, to a catch block or out of the pipeline. A
@@ -57,37 +99,18 @@ internal sealed class ErrorWatch : IDisposable
     private void ExcludeRethrown(object? sender, FirstChanceExceptionEventArgs thrown)
     {
         if (Environment.CurrentManagedThreadId != _thread || thrown.Exception is not RuntimeException error || _errors.Count == 0
-            || _seen.Contains(_errors[0]) || ExceptionOf(_errors[0]) is not { } recorded
-            || (recorded != error && recorded != error.ErrorRecord.Exception))
+            || ExceptionOf(_errors[0]) is not { } recorded || (recorded != error && recorded != error.ErrorRecord.Exception))
         {
             return;
         }
 
         _errors[0] = PSObject.AsPSObject(_errors[0]);
-        if (_errors.Count > 1 && _errors[1] is PSObject earlier && ExceptionOf(earlier.BaseObject) == recorded)
+        if (_errors.Count > 1 && _errors[1] is PSObject earlier && earlier != _start && ExceptionOf(earlier.BaseObject) == recorded)
         {
             _errors.RemoveAt(1);
         }
 
         // Many caught errors would otherwise push a written one out of the list.
-        FindFirst();
+        FindError();
     }
-
-    private bool IsWritten(object entry)
-    {
-        if ((entry as ErrorRecord)?.InvocationInfo is not { } call || EngineInternals.PositionOf(call) is not { } position
-            || _pipeline.Contains(position))
-        {
-            return true;
-        }
-
-        // The record does not keep the bound parameters.
-        return CallSite.FindCalls(position).Where(each => each.Extent.StartOffset == position.StartOffset)
-            .All(each => !IsSilenced(each));
-    }
-
-    private static bool IsSilenced(CommandAst call) => call.CommandElements.Zip(call.CommandElements.Skip(1).Append(null)).Any(pair =>
-        pair.First is CommandParameterAst parameter && parameter.ParameterName.ToUpperInvariant() is "ERRORACTION" or "EA"
-        && (parameter.Argument ?? pair.Second) is ConstantExpressionAst constant
-        && LanguagePrimitives.TryConvertTo(constant.Value, out ActionPreference action) && action == ActionPreference.SilentlyContinue);
 }

@@ -120,7 +120,7 @@ internal static class IdleEnd
     /// <summary>Goes through a sequence until it is idle.</summary>
     /// <param name="open">Begins the sequence; its token ends a wait for the next.</param>
     /// <param name="idleMax">How long to wait for the next; null without limit.</param>
-    /// <param name="isEnd">Asked while nothing comes; null if there always may be more.</param>
+    /// <param name="isEnd">Asked while nothing arrives, once <paramref name="idleMax"/> has passed.</param>
     /// <param name="cancellationToken">Ends it, as an error.</param>
     public static async IAsyncEnumerable<T> ReadAsync<T>(
         Func<CancellationToken, IAsyncEnumerable<T>> open,
@@ -155,9 +155,9 @@ internal static class IdleEnd
         long start = Stopwatch.GetTimestamp();
         while (!next.IsCompleted)
         {
-            TimeSpan wait = isEnd is null
-                ? idleMax ?? Timeout.InfiniteTimeSpan
-                : TimeSpan.FromTicks(Math.Clamp(Stopwatch.GetElapsedTime(start).Ticks, LookIntervalMin.Ticks, LookIntervalMax.Ticks));
+            TimeSpan idle = Stopwatch.GetElapsedTime(start);
+            var interval = TimeSpan.FromTicks(Math.Clamp(idle.Ticks, LookIntervalMin.Ticks, LookIntervalMax.Ticks));
+            TimeSpan wait = idleMax > idle ? idleMax.Value - idle : interval;
             using var tick = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             Task first = await Task.WhenAny(next, Task.Delay(wait, tick.Token)).ConfigureAwait(false);
             await tick.CancelAsync().ConfigureAwait(false);
@@ -166,9 +166,8 @@ internal static class IdleEnd
                 break;
             }
 
-            bool isOver = Stopwatch.GetElapsedTime(start) >= idleMax
-                || await IsEndAsync(next, isEnd, ending, cancellationToken).ConfigureAwait(false);
-            if (isOver)
+            bool isDue = idleMax is null ? isEnd is not null : Stopwatch.GetElapsedTime(start) >= idleMax;
+            if (isDue && await IsEndAsync(next, isEnd, ending, cancellationToken).ConfigureAwait(false))
             {
                 await ending.CancelAsync().ConfigureAwait(false);
             }
@@ -196,7 +195,7 @@ internal static class IdleEnd
         try
         {
             // An item that arrives meanwhile must not wait for the result.
-            Task<bool> result = isEnd?.Invoke(asking.Token) ?? Task.FromResult(false);
+            Task<bool> result = isEnd?.Invoke(asking.Token) ?? Task.FromResult(true);
             if (await Task.WhenAny(result, next).ConfigureAwait(false) == result)
             {
                 return await result.ConfigureAwait(false) && !next.IsCompleted;

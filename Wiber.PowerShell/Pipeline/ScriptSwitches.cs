@@ -57,9 +57,6 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
         return HasDefault(call) ? true : null;
     }
 
-    /// <summary>For a script that another runspace runs unobserved, returns a part that may use the switch, or null.</summary>
-    public Ast? FindPossibleUse() => script.Find(MayUse, searchNestedScriptBlocks: true);
-
     private static bool IsReadable(Ast? expression) => expression switch
     {
         ParenExpressionAst inner => IsReadable(inner.Pipeline.GetPureExpression()),
@@ -70,24 +67,6 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
     };
 
     private static bool Matches(string text, string other) => text.Equals(other, StringComparison.OrdinalIgnoreCase);
-
-    private bool MayUse(Ast node) => node switch
-    {
-        AssignmentStatementAst assignment => assignment.Left.Extent.Text.EndsWith($"{name}Preference", StringComparison.OrdinalIgnoreCase)
-            && Test((assignment.Right as CommandExpressionAst)?.Expression) is not false,
-        CommandAst call => CallSite.FindCommand(call, cmdlet) switch
-        {
-            ApplicationInfo => false,
-            CmdletInfo { Name: not ("Invoke-Expression" or "Invoke-Command") } command =>
-                command.Parameters.ContainsKey(name) && call.CommandElements.Any(MaySet),
-            _ => true,
-        },
-        _ => false,
-    };
-
-    private bool MaySet(Ast element) => element is CommandParameterAst parameter
-        ? IsSwitch(parameter) && Test(parameter.Argument) is not false
-        : ((element as UsingExpressionAst)?.SubExpression ?? element) is VariableExpressionAst { Splatted: true };
 
     /// <summary>A bare -WhatIf in a branch that may never run is not a dry run of the whole block.</summary>
     private bool Applies(Ast element) =>

@@ -21,7 +21,9 @@ BeforeDiscovery {
         { Receive-WiberMessage @from | ForEach-Object { try { Save-Order $_ } catch { Write-Error -ErrorRecord $_ } } }
         { Receive-WiberMessage @from | Save-Reported -ErrorAction SilentlyContinue }
         { Receive-WiberMessage @from | ForEach-Object { try { Get-Item TestDrive:/missing -ErrorAction Stop } catch { $null = $_ }; Save-Order $_ } }
-        { Receive-WiberMessage @from | ForEach-Object { Get-Item TestDrive:/missing -ErrorAction SilentlyContinue; Save-Order $_ } }
+        { Receive-WiberMessage @from | TestDrive:/streams.ps1 }
+        { Receive-WiberMessage @from | ForEach-Object { TestDrive:/charge.ps1 $_ } }
+        { Receive-WiberMessage @from | ForEach-Object { TestDrive:/charge.ps1 @{ Offset = 9 } -Fail || $null; Save-Order $_ } }
         { Receive-WiberMessage @from | ForEach-Object { Get-Missing -ErrorAction Ignore; Save-Order $_ } }
         { Receive-WiberMessage @from | ForEach-Object { $options = @{ ErrorAction = 'Ignore' }; Get-Item TestDrive:/missing @options; Save-Order $_ } }
         { Receive-WiberMessage @from | ForEach-Object { $options = @{ ErrorAction = 'SilentlyContinue' }; Save-Reported $_ @options } }
@@ -45,27 +47,11 @@ BeforeDiscovery {
         { Receive-WiberMessage @from | Format-Table Offset -HideTableHeaders | Out-String | ForEach-Object { -split $_ } | Save-Number }
         { Receive-WiberMessage @from | ForEach-Object -Begin { $all = @() } -Process { $all += $_ } -End { $all | Save-Order } }
         { Receive-WiberMessage @from | ForEach-Object { $all = @() } { $all += $_ } { $all | Save-Order } }
+        { Receive-WiberMessage @from | ForEach-Object $null { $all += @($_) } { $all | Save-Order } }
         { Receive-WiberMessage @from | Save-Batch }
         { Receive-WiberMessage @from | Save-Input }
         { Receive-WiberMessage @from | & { foreach ($order in $input) { if (Test-Down $order) { break outer }; Save-Order $order } } }
         { Receive-WiberMessage @from | Invoke-Proxy }
-        { Receive-WiberMessage @from | TestDrive:/save.ps1 }
-        { Receive-WiberMessage @from | & "$TestDrive/save.ps1" }
-        { $file = Get-Item TestDrive:/save.ps1; Receive-WiberMessage @from | & $file }
-        {
-            Receive-WiberMessage @from -WhatIf:$false | ForEach-Object -Parallel {
-                function Test-Down([long] $Offset) { $Offset -ge 3 }
-                if ($using:database.IsDown -and (Test-Down $_.Offset)) { throw 'down' }
-                ($using:database).Saved.Add($_.Offset)
-            }
-        }
-        {
-            Receive-WiberMessage @from | ForEach-Object -Parallel {
-                Start-Sleep -Milliseconds 1
-                if ($using:database.IsDown -and $_.Offset -ge 3) { throw 'down' }
-                ($using:database).Saved.Add($_.Offset)
-            }
-        }
     ) | ForEach-Object { @{ Shape = $_; Kept = 0 } }
     $refused = @(
         { foreach ($order in Receive-WiberMessage @from) { Save-Order $order } }
@@ -74,6 +60,15 @@ BeforeDiscovery {
         { (Receive-WiberMessage @from) | Save-Order }
         { $(Receive-WiberMessage @from | Where-Object Payload | Sort-Object Offset) | Save-Order }
         { @(Receive-WiberMessage @from | ForEach-Object Offset) | Save-Number }
+        { foreach ($order in Receive-WiberMessage @from | ForEach-Object { $_ }) { Save-Order $order } }
+        { $orders = Receive-WiberMessage @from | ForEach-Object { $_.GetText() | ConvertFrom-Json }; $orders | Save-Number }
+        { $orders = Receive-WiberMessage @from | & { process { $_ } }; $orders | Save-Order }
+        { $orders = Receive-WiberMessage @from *>&1; $orders | Save-Order }
+        { Receive-WiberMessage @from -Wait | Out-File TestDrive:/orders.txt }
+        { Receive-WiberMessage @from -Wait | Add-Content TestDrive:/orders.txt }
+        { Receive-WiberMessage @from -Wait > TestDrive:/orders.txt }
+        { Receive-WiberMessage @from | TestDrive:/save.ps1 }
+        { Receive-WiberMessage @from | TestDrive:/exits.ps1 }
         { $json = Receive-WiberMessage @from | ConvertTo-Json; $json }
         { Receive-WiberMessage @from -OutVariable orders | Out-Null; $orders | Save-Order }
         { Receive-WiberMessage @from | Tee-Object -Variable orders | Out-Null; $orders | Save-Order }
@@ -92,12 +87,8 @@ BeforeDiscovery {
         { Receive-WiberMessage @from | ForEach-Object { $_; Save-Order $_ } | Select-Object -First 2 }
         { Receive-WiberMessage @from | ForEach-Object -Parallel { } -AsJob }
         { Receive-WiberMessage @from | & { end { $input | Save-Order } clean { Get-Date } } }
-        { Receive-WiberMessage @from | TestDrive:/cleans.ps1 }
-        { Receive-WiberMessage @from | & (Join-Path $TestDrive cleans.ps1) }
         { Receive-WiberMessage @from | & { process { $_ } clean { $null = Get-Date } } | Save-Input }
-        { Receive-WiberMessage @from | ForEach-Object -Parallel { Import-Module "$using:TestDrive/rehearses.psm1"; Remove-Order $_ } }
-        { Receive-WiberMessage @from | ForEach-Object -Parallel { New-Item "$using:TestDrive/$($_.Offset)" -WhatIf:($_.Offset -ge 3) } }
-        { Receive-WiberMessage @from | ForEach-Object -Parallel { $WhatIfPreference = $_.Offset -ge 3; New-Item "$using:TestDrive/w$($_.Offset)" } }
+        { Receive-WiberMessage @from | ForEach-Object -Parallel { Remove-Item $_.Payload 2>$null } }
         { Receive-WiberMessage @from | Sort-Object Offset | Save-Guarded -Confirm }
         { Receive-WiberMessage orders -Queue $from.Group | Sort-Object Offset | Save-Order }
         {
@@ -113,8 +104,10 @@ BeforeAll {
     0..5 | Send-WiberMessage orders
     Set-Alias each ForEach-Object
     Set-Content TestDrive:/save.ps1 'foreach ($order in $input) { if (Test-Down $order) { exit 1 }; Save-Order $order }'
-    Set-Content TestDrive:/cleans.ps1 'end { $input | Save-Order } clean { $null = Get-Date }'
-    Set-Content TestDrive:/rehearses.psm1 'function Remove-Order { Remove-Item $PSCommandPath -WhatIf }'
+    Set-Content TestDrive:/streams.ps1 'param([Parameter(ValueFromPipeline)] [object] $Order) process { Save-Order $Order }'
+    Set-Content TestDrive:/exits.ps1 'param([Parameter(ValueFromPipeline)] [object] $Order) process { Save-Order $Order; exit }'
+    Set-Content TestDrive:/charge.ps1 'param([object] $Order, [switch] $Fail) if ($Fail -or (Test-Down $Order)) { exit 1 }; Save-Order $Order'
+    $program = $IsWindows ? @('cmd', '/c') : @('sh', '-c')
 
     function Test-Down([object] $Order) { $database.IsDown -and $Order.Offset -ge 3 }
     function Get-Missing { [CmdletBinding()] param() Get-Item TestDrive:/missing }
@@ -195,18 +188,53 @@ Describe 'A consumer' {
         { Receive-WiberMessage @from | Out-Null }
         { Receive-WiberMessage @from | Format-Table > TestDrive:/orders.txt }
         { Receive-WiberMessage @from | Export-Csv TestDrive:/orders.csv }
+        { Receive-WiberMessage @from | ForEach-Object { $_.Payload } | Add-Content TestDrive:/orders.txt }
+        { Receive-WiberMessage @from -Wait -MaxMessages 6 > $null }
+        { $count = 0; Receive-WiberMessage @from | ForEach-Object { $count++ } }
     ) {
         Invoke-Shape $_ | Should -BeNullOrEmpty
         Get-Committed | Should -Be 6
     }
 
-    It 'stops at an exit code that its block turns into an error' {
-        Set-Content TestDrive:/charge.ps1 'if ($args[0] -eq 3) { exit 1 }'
-        "$(Invoke-Shape { Receive-WiberMessage @from | ForEach-Object -Parallel { ./charge.ps1 $_.Offset } })" |
-            Should -BeLike '*unnoticed. Add -ManualCommit*&& $_.Commit()*'
-        Invoke-Shape { Receive-WiberMessage @from | ForEach-Object { TestDrive:/charge.ps1 $_.Offset || $(throw 'declined') } } |
-            Should -BeLike declined
+    It 'allows exit codes only for the message whose block says so, and restores the session' {
+        $shape = {
+            Receive-WiberMessage @from | ForEach-Object {
+                if ($_.Offset -lt 3) { $PSNativeCommandUseErrorActionPreference = $false }
+                & $program[0] $program[1] 'exit 7'
+            }
+        }
+        "$(Invoke-Shape $shape)" | Should -BeLike '*orders`[0`]@3*exit code: 7*'
         Get-Committed | Should -Be 3
+        $LASTEXITCODE, $PSNativeCommandUseErrorActionPreference | Should -Be 7, $false
+        (Get-Variable LASTEXITCODE -Scope Global).GetType() | Should -Be ([psvariable])
+    }
+
+    It 'sees an error that is already the newest in $Error' {
+        $failure = [InvalidOperationException]::new('down')
+        Write-Error -Exception $failure -ErrorAction SilentlyContinue
+        "$(Invoke-Shape { Receive-WiberMessage @from | ForEach-Object { Write-Error -Exception $failure } })" | Should -BeLike '*stopped at*'
+        Get-Committed | Should -Be 0
+    }
+
+    It 'commits no row that is missing from its file: <_>' -ForEach @(
+        { Receive-WiberMessage @from | ForEach-Object { Save-Order $_; $_ } | Select-Object Offset | Out-File TestDrive:/rows.txt }
+        { Receive-WiberMessage @from | Select-Object Offset | Where-Object { Save-Order $_; $true } > TestDrive:/rows.txt }
+    ) {
+        Invoke-Shape $_ | Should -BeLike down
+        Get-Committed | Should -Be 0
+    }
+
+    It 'reports that <Jump> has left messages unread <Option>' -ForEach @(
+        @{ Jump = 'continue'; Option = ''; Code = 1 }
+        @{ Jump = 'continue'; Option = '-ManualCommit'; Code = 1 }
+        @{ Jump = 'break'; Option = ''; Code = 1 }
+        @{ Jump = 'exit'; Option = ''; Code = 0 }
+    ) {
+        $lines = Invoke-PowerShell "Import-Module '$(Get-ModulePath)'; Connect-WiberCluster -Config '$($cluster.Config)'
+            Receive-WiberMessage orders -Group $($from.Group) $Option | ForEach-Object { $Jump }; 'continued'" 2>&1
+        "$lines" | Should -BeLike "*$Jump*the pipeline*"
+        $LASTEXITCODE | Should -Be $Code
+        Get-Committed | Should -Be 0
     }
 
     It 'of a <_> fails before it joins if the topic does not exist' -ForEach 'Group', 'Queue' {
@@ -229,6 +257,7 @@ Describe 'A consumer' {
     }
 
     It 'stops at a silenced error, and names what to write: <_>' -ForEach @(
+        { Get-Item TestDrive:/missing -ErrorAction SilentlyContinue }
         { $options = @{ ErrorAction = 'SilentlyContinue' }; Get-Item TestDrive:/missing @options }
         { Get-Missing -ErrorAction SilentlyContinue }
         { $ErrorActionPreference = 'SilentlyContinue'; Get-Item TestDrive:/missing }

@@ -27,7 +27,8 @@ Describe 'A member' {
 
     It 'counts what Select-Object -First took as done' {
         1..4 | Send-WiberMessage picked
-        Receive-WiberMessage picked -Group pickers | Select-Object -First 2 | ForEach-Object { $_.Payload } -OutVariable taken | Out-Null
+        $taken = @()
+        Receive-WiberMessage picked -Group pickers | Select-Object -First 2 | ForEach-Object { $taken += $_.Payload }
         $taken | Should -Be 1, 2
         (Receive-Committed picked -Group pickers).Payload | Should -Be 3, 4
     }
@@ -200,6 +201,32 @@ Describe 'A member' {
         (Get-WiberConsumerGroup movers).Lag | Should -Be 0
     }
 
+    It 'waits for the messages of a killed member of its <Kind>, with <Name>' -ForEach @(
+        @{ Kind = 'Group'; Name = 'defaults'; Options = @{ } }
+        @{ Kind = 'Group'; Name = 'timeout'; Options = @{ Timeout = '200ms' } }
+        @{ Kind = 'Queue'; Name = 'defaults'; Options = @{ } }
+    ) {
+        $topic = "killed-$Kind-$Name"
+        if ($Kind -eq 'Queue') { New-PlainQueue $topic }
+        1..3 | Send-WiberMessage $topic
+        Invoke-PowerShell "Import-Module '$(Get-ModulePath)'; Connect-WiberCluster -Config '$($cluster.Config)'
+            Receive-WiberMessage $topic -$Kind $topic -SessionTimeout 4s | ForEach-Object { [Diagnostics.Process]::GetCurrentProcess().Kill() }"
+        $from = @{ Topic = $topic; $Kind = $topic } + $Options
+        (Receive-Committed @from -WarningAction Ignore).Payload | Sort-Object | Should -Be 1, 2, 3
+    }
+
+    It 'returns when the member that holds the messages has outlasted its session timeout' {
+        Send-WiberMessage held 1
+        $holder = Start-Pipeline $cluster.Config 'Receive-WiberMessage held -Group holding -SessionTimeout 3s -Wait -ManualCommit'
+        try {
+            Wait-Until { $holder.Output.Count } 'the holder'
+            Receive-Committed held -Group holding -WarningAction Ignore | Should -BeNullOrEmpty
+        }
+        finally {
+            $null = Stop-Pipeline $holder
+        }
+    }
+
     It 'does not go with a filter' {
         { Receive-WiberMessage tasks -Group workers -Sender ana -ErrorAction Stop } | Should -Throw -ErrorId 'InvalidArgument,*'
     }
@@ -208,8 +235,8 @@ Describe 'A member' {
 Describe 'A group' {
     It 'shares partitions, and hands over those of a member that ends' {
         New-WiberTopic shared -Partitions 4 | Out-Null
-        $first = Start-Pipeline $cluster.Config 'Receive-WiberMessage shared -Group team -Member first -Wait | ForEach-Object { $_ }'
-        $second = Start-Pipeline $cluster.Config 'Receive-WiberMessage shared -Group team -Member second -Wait | ForEach-Object { $_ }'
+        $first = Start-Pipeline $cluster.Config 'Receive-WiberMessage shared -Group team -Member first -Wait | ForEach-Object { Write-Host billed; $_ }'
+        $second = Start-Pipeline $cluster.Config 'Receive-WiberMessage shared -Group team -Member second -Wait | ForEach-Object { Write-Host billed; $_ }'
         try {
             Wait-Until {
                 $group = Get-WiberConsumerGroup team -ErrorAction Ignore
@@ -256,7 +283,7 @@ Describe 'A group' {
 
     It 'is not reset while it has members' {
         'x' | Send-WiberMessage busy
-        $member = Start-Pipeline $cluster.Config 'Receive-WiberMessage busy -Group occupied -Wait | ForEach-Object { $_ }'
+        $member = Start-Pipeline $cluster.Config 'Receive-WiberMessage busy -Group occupied -Wait | ForEach-Object { Write-Host billed; $_ }'
         try {
             Wait-Until { $member.Output.Count -ge 1 } 'the member'
             { Reset-WiberConsumerGroup occupied -Topic busy -To Earliest -Confirm:$false -ErrorAction Stop } |

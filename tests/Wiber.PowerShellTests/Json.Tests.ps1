@@ -32,8 +32,8 @@ Describe 'Declared JSON' {
     It 'is an object in <_>' -ForEach @(
         { Receive-WiberMessage $topic | ForEach-Object { $_.Payload.Customer } }
         { Get-WiberMessage $topic | ForEach-Object { $_.Payload.Customer } }
-        { Receive-WiberMessage $topic -Group "g$topic" | ForEach-Object { $_.Payload.Customer } }
-        { New-PlainQueue "q$topic" $topic; Receive-WiberMessage $topic -Queue "q$topic" -MaxMessages 2 -Timeout 60 | ForEach-Object { $_.Payload.Customer } }
+        { Receive-WiberMessage $topic -Group "g$topic" -AtMostOnce | ForEach-Object { $_.Payload.Customer } }
+        { New-PlainQueue "q$topic" $topic; Receive-WiberMessage $topic -Queue "q$topic" -MaxMessages 2 -Timeout 60 -ManualCommit | ForEach-Object { $_.Payload.Customer } }
     ) {
         $topic = "t$(New-Guid)"
         Send-WiberMessage $topic @{ Customer = 'ana' }
@@ -251,12 +251,12 @@ Describe 'An object as JSON' {
 
 Describe 'Text' {
     It 'that is a JSON object has its values in <_>' -ForEach @(
-        { Receive-WiberMessage $topic -Group $topic | ForEach-Object { $_.Payload.a.b } }
-        { Receive-WiberMessage $topic -Group $topic | ForEach-Object { $payload = $_.Payload; $payload.A.b } }
-        { function Get-B([object] $Payload) { $Payload.a.b }; Receive-WiberMessage $topic -Group $topic | ForEach-Object { Get-B $_.Payload } }
+        { Receive-WiberMessage $topic -Group $topic -AtMostOnce | ForEach-Object { $_.Payload.a.b } }
+        { Receive-WiberMessage $topic -Group $topic -AtMostOnce | ForEach-Object { $payload = $_.Payload; $payload.A.b } }
+        { function Get-B([object] $Payload) { $Payload.a.b }; Receive-WiberMessage $topic -Group $topic -AtMostOnce | ForEach-Object { Get-B $_.Payload } }
         { Receive-WiberMessage $topic -Group $topic -ManualCommit | ForEach-Object { $_.Payload.count; $_.Commit() } }
-        { Receive-WiberMessage $topic -Group $topic | ForEach-Object -Parallel { $_.Payload.a.b } }
-        { Receive-WiberMessage $topic -Group $topic | ForEach-Object { $_.Payload -is [string] ? ($_.Payload | ConvertFrom-Json).a.b : $_.Payload.x } }
+        { Receive-WiberMessage $topic -Group $topic -AtMostOnce | ForEach-Object -Parallel { $_.Payload.a.b } }
+        { Receive-WiberMessage $topic -Group $topic -AtMostOnce | ForEach-Object { $_.Payload -is [string] ? ($_.Payload | ConvertFrom-Json).a.b : $_.Payload.x } }
         { (Get-WiberMessage $topic).Payload | Where-Object count -EQ 7 | ForEach-Object a | ForEach-Object b }
     ) {
         $topic = "t$(New-Guid)"
@@ -302,8 +302,8 @@ Describe 'Text' {
 
     It 'that is JSON fails and names -AsJson where a string has no right result' {
         '[{"a":1},{"a":2}]', '{"a":{"b":1}}' | Send-WiberMessage unread
-        { Receive-WiberMessage unread -Group g | ForEach-Object { foreach ($item in $_.Payload) { $item.a } } } | Should -Throw '*read a*-AsJson*'
-        (Receive-WiberMessage unread -Group g -AsJson | ForEach-Object { $_.Offset }) | Should -Be 0, 1
+        { Receive-WiberMessage unread -Group g | ForEach-Object { foreach ($item in $_.Payload) { Write-Host $item.a } } } | Should -Throw '*read a*-AsJson*'
+        (Receive-WiberMessage unread -Group g -AsJson -AtMostOnce | ForEach-Object { $_.Offset }) | Should -Be 0, 1
 
         $message = Get-WiberMessage unread -Last 1
         { $message.Payload.a = 2 } | Should -Throw '*set a*-AsJson*'

@@ -43,7 +43,8 @@ internal static class LinkClients
         {
             LinkOperation.Send => $"[IO.File]::ReadLines('{cell.Input}') | Send-WiberMessage {cell.Topic} -PassThru",
             LinkOperation.Receive => $"Receive-WiberMessage {cell.Topic}",
-            _ => $"Receive-WiberMessage {cell.Topic} -{cell.Operation} {cell.Group} -MaxMessages {cell.Count} | ForEach-Object {{ $_ }}",
+            _ => $"Receive-WiberMessage {cell.Topic} -{cell.Operation} {cell.Group} -MaxMessages {cell.Count} "
+                + "| ForEach-Object { [GC]::KeepAlive($_); $_ }",
         };
         string script = $$"""
             $ErrorActionPreference = 'Stop'
