@@ -209,7 +209,7 @@ function New-PlainQueue {
 # Returns the messages of a group or queue, after a pipeline has taken and committed each one.
 function Receive-Committed {
     $messages = [Collections.Generic.List[object]]::new()
-    Receive-WiberMessage @args | ForEach-Object { $messages.Add($_) }
+    $null = Receive-WiberMessage @args | ForEach-Object { $messages.Add($_) }
     $messages
 }
 
