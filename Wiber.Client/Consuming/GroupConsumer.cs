@@ -478,9 +478,6 @@ public sealed record GroupConsumerOptions
     /// </summary>
     public Func<CancellationToken, Task>? BeforeCommit { get; init; }
 
-    /// <summary>Whether <see cref="BeforeCommit"/> waits for processing. Like a slow handler, it then keeps the session.</summary>
-    internal bool BeforeCommitAwaitsProcessing { get; init; }
-
     /// <summary>
     /// Gets the retry and dead-letter policy, or null to follow a queue's policy, and otherwise to retry indefinitely. See
     /// <see cref="GroupConsumer.HandleAsync"/> and <see cref="GroupConsumer.FailAsync"/>.

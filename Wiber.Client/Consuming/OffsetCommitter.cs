@@ -11,9 +11,7 @@ internal sealed class OffsetCommitter(MemberRequests requests, GroupConsumerOpti
     private long _callbackStart;
 
     /// <summary>The <see cref="TimeProvider"/> timestamp at which a running <see cref="GroupConsumerOptions.BeforeCommit"/> began.</summary>
-    /// <remarks>Null if the callback may take any time.</remarks>
-    public long? CallbackStart =>
-        !options.BeforeCommitAwaitsProcessing && Volatile.Read(ref _callbackStart) is not 0 and var start ? start : null;
+    public long? CallbackStart => Volatile.Read(ref _callbackStart) is not 0 and var start ? start : null;
 
     /// <summary>
     /// How often what is due is committed by itself; null if it is left to the caller. With at most once, where partitions begin

@@ -13,10 +13,10 @@ internal sealed record CommandStreams
     private const int DefaultWidth = 80;
 
     /// <summary>EPIPE.</summary>
-    public const int BrokenPipeUnix = 32;
+    private const int BrokenPipeUnix = 32;
 
     /// <summary>ERROR_BROKEN_PIPE, and ERROR_NO_DATA while the reader is on its way out.</summary>
-    public const int BrokenPipeWindows = 109;
+    private const int BrokenPipeWindows = 109;
     private const int NoDataWindows = 232;
 
     /// <summary>Standard input as bytes.</summary>

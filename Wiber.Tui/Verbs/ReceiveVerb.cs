@@ -26,9 +26,9 @@ internal static class ReceiveVerb
             not exist yet.
 
             With --group, shares the partitions with the other members of the group, resumes from the committed offsets, and commits
-            the messages it has printed; in a pipe, those that the next command has read. It runs until interrupted, until --max is
-            reached or until the pipe is closed. If the process dies after printing a message but before committing it, the message is
-            redelivered, unless you specify --at-most-once. To commit a message only after a program has succeeded, use wiber run.
+            the messages it has printed. It runs until interrupted, or until --max is reached. If the process dies after printing a
+            message but before committing it, the message is redelivered. A pipe requires --at-most-once, because the next command
+            can fail after it has read a line. To commit a message only after a program has succeeded, use wiber run.
 
             With --queue, does the same as a worker of a queue that wiber queue create has declared: any number of workers share the
             messages, even of one partition, and only messages with the same key keep their order.
@@ -67,7 +67,10 @@ internal static class ReceiveVerb
         };
         var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new messages as they arrive." };
         var membership = new ConsumerArguments();
-        var atMostOnce = new Option<bool>("--at-most-once") { Description = "With --group: commit each message before it is printed." };
+        var atMostOnce = new Option<bool>("--at-most-once")
+        {
+            Description = "With --group or --queue: commit each message before it is printed. Required if the output is a pipe.",
+        };
         Option<string?> consistency = ConsistencyOption.Create();
         var order = new OrderOptions();
         var filters = new FilterOptions();
@@ -83,9 +86,9 @@ internal static class ReceiveVerb
             }
 
             string? mode = membership.Validate(result);
-            if (mode != "--group" && result.GetResult(atMostOnce) is not null)
+            if (mode is null && result.GetResult(atMostOnce) is not null)
             {
-                result.AddError("--at-most-once requires --group");
+                result.AddError("--at-most-once requires --group or --queue");
             }
 
             if (mode == "--queue" && result.GetResult(from) is not null)
@@ -121,12 +124,8 @@ internal static class ReceiveVerb
 
             if (membership.FindName(arguments) is { } groupName)
             {
-                GroupConsumerOptions options = membership.Read(context, name) with
-                {
-                    Start = arguments.GetValue(from) ?? FetchStart.Earliest,
-                    Delivery = arguments.GetValue(atMostOnce) ? Delivery.AtMostOnce : Delivery.AtLeastOnce,
-                };
-                await ConsumeAsync(context, groupName, options, arguments.GetValue(max));
+                GroupConsumerOptions options = membership.Read(context, name) with { Start = arguments.GetValue(from) ?? FetchStart.Earliest };
+                await ConsumeAsync(context, groupName, options, arguments.GetValue(atMostOnce), arguments.GetValue(max));
                 return ExitCode.Done;
             }
 
@@ -176,33 +175,40 @@ internal static class ReceiveVerb
     }
 
     private static async Task ConsumeAsync(
-        CommandContext context, string group, GroupConsumerOptions options, long? countMax)
+        CommandContext context, string group, GroupConsumerOptions options, bool isAtMostOnce, long? countMax)
     {
-        bool isPaced = context.Streams.IsOutputPipe && StandardPipe.CanDrain;
-        if (context.Streams.IsOutputPipe && !isPaced && options.Delivery == Delivery.AtLeastOnce)
+        if (context.Streams.IsOutputPipe && !isAtMostOnce)
         {
             throw new CommandException(
                 ExitCode.Usage,
-                "cannot commit messages that go to a pipe, because this system does not report whether they were read; "
-                    + "use wiber run, redirect the output to a file, or with --group specify --at-most-once");
+                "cannot commit messages that go to a pipe, because the next command may not process the lines that it reads; "
+                    + "use wiber run or Receive-WiberMessage, redirect the output to a file, or accept losses with --at-most-once");
         }
 
         using WiberClient client = await context.ConnectAsync();
 
-        // A committed line must have left this process's buffer, and the pipe.
-        await using var paced = new PacedWriter(context.Output, () => StandardPipe.Drain(context.CancellationToken), TimeProvider.System);
-        await using var output = new UnforgivingWriter(isPaced ? paced : context.Output);
+        // A committed line must have left this process's buffer.
+        await using var output = new UnforgivingWriter(context.Output);
         options = options with
         {
-            BeforeCommit = token => isPaced && !paced.HasUnreadLines ? Task.CompletedTask : output.FlushAsync(token),
-            BeforeCommitAwaitsProcessing = isPaced,
+            BeforeCommit = output.FlushAsync,
+            Delivery = isAtMostOnce && !options.Queue ? Delivery.AtMostOnce : Delivery.AtLeastOnce,
         };
         await using GroupConsumer consumer = await GroupConsumer.JoinAsync(client, group, options, context.CancellationToken);
         context.Error.WriteLine($"wiber: {ConsumerArguments.Describe(consumer, options)}");
-        await MessagePrinter.PrintAsync(context, output, consumer.ReceiveAsync, countMax);
+        IAsyncEnumerable<Message> Receive(CancellationToken token) =>
+            isAtMostOnce && options.Queue ? consumer.ReceiveAsync(token).Select(AcknowledgeAsync) : consumer.ReceiveAsync(token);
+        await MessagePrinter.PrintAsync(context, output, Receive, countMax);
 
-        // The last one is printed too, though no other is asked for behind it.
+        // No further request marks the last message as printed.
         consumer.MarkDone();
+
+        async ValueTask<Message> AcknowledgeAsync(Message job, CancellationToken token)
+        {
+            consumer.MarkDone();
+            await consumer.CommitAsync(token);
+            return job;
+        }
     }
 
     private static FetchStart? ParseStart(ArgumentResult result)

@@ -206,28 +206,26 @@ public sealed class ConsoleTests : IAsyncLifetime
     }
 
     [UnixTheory("needs /bin/sh for a pipeline")]
-    [InlineData("--group g | for i in 1 2 3; do read -r line; sleep 0.1; done", 97)]
-    [InlineData("--queue g | for i in 1 2 3; do read -r line; sleep 0.1; done", 97)]
-    [InlineData("--group g --max 100 | cat", 0)]
-    public async Task Receive_commits_only_the_lines_that_have_left_the_pipe(string pipeline, int lag)
+    [InlineData("--group")]
+    [InlineData("--queue")]
+    public async Task Receive_commits_into_a_pipe_only_at_most_once(string option)
     {
         await SucceedAsync(null, "up");
-        await SucceedAsync(string.Join('\n', Enumerable.Range(1, 100)), "send", "t");
-        if (pipeline.StartsWith("--queue", StringComparison.Ordinal))
-        {
-            await SucceedAsync(null, "queue", "create", "g", "--topic", "t", "--run-existing");
-        }
+        await SucceedAsync("1\n2\n3", "send", "t");
+        await SucceedAsync(null, option == "--queue"
+            ? ["queue", "create", "g", "--topic", "t", "--run-existing"]
+            : ["groups", "reset", "g", "--topic", "t", "--to", "earliest"]);
 
-        ProgramRun run = await RunPipelineAsync($"receive t {pipeline}");
+        ProgramRun rejected = await RunPipelineAsync($"receive t {option} g --max 3 | cat");
 
-        if (OperatingSystem.IsLinux())
-        {
-            Assert.Equal($"{lag}", Field(await SucceedAsync(null, "groups", "describe", "g", "--json"), "lag"));
-        }
-        else
-        {
-            Assert.Contains("cannot commit messages that go to a pipe", run.Errors, StringComparison.Ordinal);
-        }
+        Assert.Contains("use wiber run", rejected.Errors, StringComparison.Ordinal);
+        Assert.Equal(("", "3"), (rejected.Output, await ReadLagAsync()));
+
+        ProgramRun accepted = await RunPipelineAsync($"receive t {option} g --max 3 --at-most-once | cat");
+
+        Assert.Equal((3, "0"), (Lines(accepted.Output).Length, await ReadLagAsync()));
+
+        async Task<string?> ReadLagAsync() => Field(await SucceedAsync(null, "groups", "describe", "g", "--json"), "lag");
     }
 
     [UnixFact("needs /bin/sh for a pipeline")]
@@ -310,8 +308,8 @@ public sealed class ConsoleTests : IAsyncLifetime
             Lines(copy).Select(line => Field(line, "key")),
             Lines(await SucceedAsync(null, "receive", "copy", "--json")).Select(line => Field(line, "key")));
 
-        string[] first = Lines(await SucceedAsync(null, "receive", "orders", "--group", "billing", "--max", "10", "--json"));
-        string[] second = Lines(await SucceedAsync(null, "receive", "orders", "--group", "billing", "--max", "20", "--json"));
+        string[] first = Lines(await SucceedAsync(null, "receive", "orders", "--group", "billing", "--at-most-once", "--max", "10", "--json"));
+        string[] second = Lines(await SucceedAsync(null, "receive", "orders", "--group", "billing", "--at-most-once", "--max", "20", "--json"));
         Assert.Equal(30, first.Concat(second).Select(Payload).Distinct().Count());
         string group = await SucceedAsync(null, "groups", "describe", "billing");
         Assert.StartsWith("group billing: empty", group, StringComparison.Ordinal);

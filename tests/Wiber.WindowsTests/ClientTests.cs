@@ -48,7 +48,7 @@ public sealed class ClientTests(WindowsBuild windows) : IAsyncLifetime
     }
 
     [WindowsFact]
-    public async Task A_consumer_commits_only_what_was_read_and_a_follower_ends_with_its_reader()
+    public async Task A_consumer_commits_nothing_into_a_pipe_and_a_follower_ends_with_its_reader()
     {
         await _cluster.Client.PublishAsync("chat", OutgoingMessage.Text("only"));
 

@@ -34,7 +34,11 @@ internal static class LinkClients
             LinkOperation.Group => ["receive", cell.Topic, "--group", cell.Group, "--max", $"{cell.Count}"],
             _ => ["receive", cell.Topic, "--queue", cell.Group, "--max", $"{cell.Count}"],
         };
-        return RunAsync(cell, [.. CliLoad.Command, .. arguments], LinesOf(cell), cancellationToken);
+
+        // A consumer does not commit into a pipe.
+        return cell.Operation is LinkOperation.Send or LinkOperation.Receive
+            ? RunAsync(cell, [.. CliLoad.Command, .. arguments], LinesOf(cell), cancellationToken)
+            : RunAsync(cell, ["/bin/sh", "-c", "exec \"$@\" > /dev/null", "sh", .. CliLoad.Command, .. arguments], lines: null, cancellationToken);
     }
 
     public static Task<long> RunModuleAsync(LinkCell cell, CancellationToken cancellationToken)

@@ -39,7 +39,7 @@ internal sealed partial record WayOut(
             .Select(each => Seen.Text(each.GetProperty("text").GetString()!))),
         new("console-json", Seen.All, (ways, topic, _) => ReadConsoleAsync(ways, "receive", topic, "--json")),
         new("console-group", Seen.All, (ways, topic, count) =>
-            ReadConsoleAsync(ways, "receive", topic, "--json", "--group", "console", "--max", $"{count}")),
+            ReadConsoleAsync(ways, "receive", topic, "--json", "--group", "console", "--at-most-once", "--max", $"{count}")),
         new("console-history", Seen.All, (ways, topic, count) => ReadConsoleAsync(ways, "history", topic, $"{count}", "--json")),
         new("console-text", sample => Seen.Text($"{(sample.Sender is { } sender ? $"{sender}: " : "")}{sample.ReadableText}"), ReadTextAsync),
         new("line", LineOf, ReadLinesAsync),

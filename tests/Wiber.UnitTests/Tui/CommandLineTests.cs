@@ -101,7 +101,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("receive chat --order timestamp --window soon", "--window must be a duration")]
     [InlineData("receive chat --group g --order timestamp", "--group cannot be used with")]
     [InlineData("receive chat --queue q --follow", "--queue cannot be used with")]
-    [InlineData("receive chat --queue q --at-most-once", "--at-most-once requires --group")]
+    [InlineData("receive chat --at-most-once", "--at-most-once requires --group or --queue")]
     [InlineData("receive chat --queue q --from latest", "--from does not apply to a queue")]
     [InlineData("receive chat --group g --queue q", "--group and --queue cannot be used together")]
     [InlineData("run chat --queue q --pause 2s -- true", "use wiber queue run QUEUE --stdin -- PROGRAM")]

@@ -110,49 +110,6 @@ public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<Single
     }
 
     [Fact]
-    public async Task A_consumer_whose_commit_callback_awaits_processing_keeps_its_session()
-    {
-        var callback = new TaskCompletionSource();
-        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client);
-
-        // A callback that hangs costs its session, which measures the time that the other consumer must outlast.
-        await using GroupConsumer piped = await JoinAsync("piped", awaitsProcessing: true);
-        await using GroupConsumer hung = await JoinAsync("hung", awaitsProcessing: false);
-        try
-        {
-            await TestCluster.WaitUntilAsync(async () => !await HasMemberAsync("hung"), "the session to expire");
-            Assert.True(await HasMemberAsync("piped"));
-        }
-        finally
-        {
-            callback.SetResult();
-        }
-
-        async Task<bool> HasMemberAsync(string name) => (await client.GetGroupsAsync()).Any(group => group.Group == name && group.MemberCount > 0);
-
-        async Task<GroupConsumer> JoinAsync(string name, bool awaitsProcessing)
-        {
-            var called = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            await client.PublishAsync(name, OutgoingMessage.Text("x"));
-            GroupConsumer consumer = await GroupConsumer.JoinAsync(client, name, new()
-            {
-                Topics = [name],
-                SessionTimeout = TimeSpan.FromSeconds(awaitsProcessing ? 4 : 5),
-                CommitInterval = TimeSpan.FromMilliseconds(20),
-                BeforeCommit = _ =>
-                {
-                    called.TrySetResult();
-                    return callback.Task;
-                },
-                BeforeCommitAwaitsProcessing = awaitsProcessing,
-            });
-            _ = consumer.HandleAsync((_, _) => Task.CompletedTask);
-            await called.Task.WaitAsync(TimeSpan.FromSeconds(30));
-            return consumer;
-        }
-    }
-
-    [Fact]
     public async Task The_health_check_fails_while_a_hosted_consumer_is_stalled()
     {
         await using FakeApiNode proxy = await StartProxyAsync("hosted");
