@@ -107,9 +107,11 @@ internal sealed class GatedInput(byte[] input, List<int> gates) : IDisposable
         }
 
         SafeHandle reader = _pipe!.ClientSafePipeHandle;
-        while (!reader.IsClosed && UnixPipe.IsReadable(reader))
+
+        // A payload can have thousands of gates, and a running reader empties the pipe at once.
+        for (int polls = 0; !reader.IsClosed && UnixPipe.IsReadable(reader); polls++)
         {
-            Thread.Sleep(PollMs);
+            Thread.Sleep(Math.Min(polls, PollMs));
         }
     }
 }

@@ -46,11 +46,6 @@ internal sealed class MessageProgram(
         int mark = Signals?.Mark() ?? 0;
         byte[] payload = takesJson ? Encoding.UTF8.GetBytes(JsonLine.Of(message) + "\n") : message.GetBytes();
         List<int> gates = UsesPayloadFile ? [] : SuspendLines.Find(payload);
-        if (gates.Count > SuspendLines.CountMax)
-        {
-            throw new MessageFailedException(PowerShellPrompts.TooManyLines);
-        }
-
         using GatedInput? gated = gates.Count > 0 ? new GatedInput(payload, gates) : null;
         DateTime started = DateTime.UtcNow;
         using SupervisedProcess program = Start(message, payload, files, gated);

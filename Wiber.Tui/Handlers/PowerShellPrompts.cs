@@ -15,10 +15,6 @@ internal static partial class PowerShellPrompts
         "the job was stopped, because a line of its payload could choose Suspend at a PowerShell prompt, which executes the following "
         + "lines; start PowerShell with -NonInteractive, or pass the payload in a file with --payload-file";
 
-    public static readonly string TooManyLines =
-        $"the job was not started, because its payload has more than {SuspendLines.CountMax} lines that could choose Suspend at a "
-        + "PowerShell prompt, which executes the following lines; pass the payload in a file with --payload-file";
-
     public static bool IsPowerShell(string program) =>
         Path.GetFileName(program).ToLowerInvariant() is "pwsh" or "pwsh.exe" or "pwsh-preview" or "pwsh-lts" or "powershell" or "powershell.exe";
 

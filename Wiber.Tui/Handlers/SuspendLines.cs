@@ -10,9 +10,6 @@ namespace Wiber.Tui.Handlers;
 /// </summary>
 internal static partial class SuspendLines
 {
-    /// <summary>Each line costs a search of the process table.</summary>
-    public const int CountMax = 100;
-
     private const int PrimaryLanguageMask = 0x3FF;
     private const int English = 9;
 
@@ -24,7 +21,7 @@ internal static partial class SuspendLines
         : Array.Exists(["LC_ALL", "LC_MESSAGES", "LANG"], (string name) =>
             Environment.GetEnvironmentVariable(name) is [>= 'a', ..] and not ['e', 'n', ..]);
 
-    /// <summary>Returns the offset after each such line, unless only line breaks follow it. Stops after one too many.</summary>
+    /// <summary>Returns the offset after each such line, unless only line breaks follow it.</summary>
     public static List<int> Find(ReadOnlySpan<byte> input) => Find(input, IsTranslated);
 
     /// <inheritdoc cref="Find(ReadOnlySpan{byte})"/>
@@ -32,7 +29,7 @@ internal static partial class SuspendLines
     {
         List<int> ends = [];
         input = input.TrimEnd("\r\n"u8);
-        for (int start = 0; ends.Count <= CountMax && input[start..].IndexOfAny("\r\n"u8) is >= 0 and var length; start += length + 1)
+        for (int start = 0; input[start..].IndexOfAny("\r\n"u8) is >= 0 and var length; start += length + 1)
         {
             ReadOnlySpan<byte> line = input.Slice(start, length);
             if (CouldSuspend(Encoding.UTF8.GetString(line), isTranslated)

@@ -68,7 +68,8 @@ Describe 'wiber run' -Skip:$IsWindows {
         'full/file' | Should -Exist
     }
 
-    It 'rejects a payload with more such lines than it can check' {
-        (Invoke-Job ("S`n" * 102) 'cat').LastError | Should -Match 'more than 100 lines.*--payload-file'
+    It 'passes a payload with many such lines to a program that is not PowerShell' {
+        (Invoke-Job ("S`n" * 300) 'sh', '-c', 'wc -l > count').State | Should -Be Done
+        [int] (Get-Content count) | Should -Be 300
     }
 }
