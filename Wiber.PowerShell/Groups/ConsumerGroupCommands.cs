@@ -13,8 +13,7 @@ namespace Wiber.PowerShell.Groups;
 
 /// <summary>Gets queues with their job counts, and consumer groups with their members, committed offsets and lag.</summary>
 /// <remarks>
-/// The alias Get-WiberQueue displays only queues, with their job counts. A variable or a pipeline also receives the consumer
-/// groups, whose Kind is not Queue.
+/// The alias Get-WiberQueue lists only queues, and displays their job counts.
 ///
 /// A queue's Status is Paused, Failing (a job is dead or keeps failing), Idle, Unattended (jobs but no worker) or Active. Waiting
 /// is the sum of WaitingNow and Postponed. A queue also has a Policy.
@@ -59,7 +58,7 @@ public sealed class GetWiberConsumerGroupCommand : ClusterCommand
     {
         ClusterConnection connection = ConnectToLeader();
         var pattern = new NamePattern(Piped is { Kind: ObjectKind.Topic } ? null : Group);
-        bool omitsGroups = Display.IsForQueues(this) && Display.IsDirect(this);
+        bool omitsGroups = Display.IsForQueues(this);
         IEnumerable<string> listed = pattern.NeedsList
             ? Await(connection.Client.GetGroupsAsync).Where(each => !omitsGroups || each.Kind == "queue")
                 .Select(each => each.Group).Where(pattern.IsMatch)

@@ -108,8 +108,8 @@ public sealed class WiberTopic
 
 /// <summary>Gets topics with their partitions, message counts and settings.</summary>
 /// <remarks>
-/// Without a name, the cmdlet does not display the topics in which queues keep their jobs, output and dead letters.
-/// Get-WiberTopic * displays them, and a variable or a pipeline always receives them.
+/// Without a name, the cmdlet omits the topics in which queues keep their jobs, output and dead letters.
+/// Get-WiberTopic * includes them.
 ///
 /// A name that does not exist causes an error. A wildcard pattern that matches nothing does not.
 /// </remarks>
@@ -158,14 +158,13 @@ public sealed class GetWiberTopicCommand : ClusterCommand
                     failure, $"topic {topic.Topic} has offline partitions, whose messages are not counted"));
             }
 
-            string[] folded =
-                Topic is null && Piped is not { Kind: ObjectKind.Group } && Display.IsDirect(this) ? FindOwn(connection, all) : [];
+            string[] folded = Topic is null && Piped is not { Kind: ObjectKind.Group } ? FindOwn(connection, all) : [];
             WriteObject(
                 all.ExceptBy([.. folded, .. pattern.Plain], topic => topic.Topic).Where(topic => pattern.IsMatch(topic.Topic))
                     .OrderBy(topic => topic.Topic, StringComparer.Ordinal)
                     .Select(topic => new WiberTopic(topic, connection.ConfigOrAddresses)),
                 enumerateCollection: true);
-            if (folded.Length > 0)
+            if (folded.Length > 0 && Display.IsDirect(this))
             {
                 Say($"Topics of queues, not shown: {folded.Length}. See Get-WiberQueue, or Get-WiberTopic *");
             }

@@ -41,7 +41,7 @@ internal static class GroupsVerb
                 IReadOnlyList<GroupSummary> groups = await client.GetGroupsAsync(context.CancellationToken);
                 GroupSummary[] shown = [.. groups.Where(group => !foldsQueues || group.Kind != "queue")];
                 return (
-                    context.IsJson ? [JsonLine.Of(new GroupList { Groups = groups })] : GroupsText.Of(shown, context.Palette),
+                    context.IsJson ? [JsonLine.Of(new GroupList { Groups = shown })] : GroupsText.Of(shown, context.Palette),
                     groups.Count - shown.Length);
             },
             reports.CreateDescribe(

@@ -13,7 +13,7 @@ namespace Wiber.Tui.Verbs;
 internal sealed class NamedVerbs<T>(
     CommandRunner runner, string noun, Func<T, string> toJson, Func<T, Palette, IEnumerable<string>> toText)
 {
-    /// <summary>The verb that lists them and has the others below it. A terminal omits those of queues, unless --all is given.</summary>
+    /// <summary>The command that lists them and has the others below it. It omits those of queues, unless --all is specified.</summary>
     /// <param name="name">The name of the verb.</param>
     /// <param name="summary">What it does.</param>
     /// <param name="notes">Its help.</param>
@@ -27,28 +27,40 @@ internal sealed class NamedVerbs<T>(
         params ReadOnlySpan<Verb> others)
     {
         var verb = new Verb(name, summary, notes);
-        var all = new Option<bool>("--all") { Description = $"In a terminal, include the {name} of queues. Other output always has them." };
-        verb.Options.Add(all);
-        verb.Options.Add(ConsistencyOption.Create());
-        runner.AddKafka(verb);
-        runner.Bind(verb, async context =>
-        {
-            using WiberClient client = await context.ConnectToLeaderAsync();
-            (IEnumerable<string> lines, int omitted) = await list(client, context, context.IsForPeople && !context.Arguments.GetValue(all));
-            context.Print(lines);
-            if (omitted > 0)
-            {
-                context.Error.WriteLine($"wiber: not listed: {name} of queues ({omitted}); see wiber queue list, or add --all");
-            }
+        var explicitList = new Verb("list", $"List the {name}.", $"""
+            Does the same as wiber {name}.
 
-            return ExitCode.Done;
-        });
+            Examples:
+              wiber {name} list
+            """);
+        BindList(verb);
+        BindList(explicitList);
+        verb.Subcommands.Add(explicitList);
         foreach (Verb other in others)
         {
             verb.Subcommands.Add(other);
         }
 
         return verb;
+
+        void BindList(Verb target)
+        {
+            var all = new Option<bool>("--all") { Description = $"Include the {name} of queues." };
+            target.AddOptions(all, ConsistencyOption.Create());
+            runner.AddKafka(target);
+            runner.Bind(target, async context =>
+            {
+                using WiberClient client = await context.ConnectToLeaderAsync();
+                (IEnumerable<string> lines, int omitted) = await list(client, context, !context.Arguments.GetValue(all));
+                context.Print(lines);
+                if (omitted > 0)
+                {
+                    context.Error.WriteLine($"wiber: not listed: {name} of queues ({omitted}); see wiber queue list, or add --all");
+                }
+
+                return ExitCode.Done;
+            });
+        }
     }
 
     public Verb CreateDescribe(string summary, string notes, Func<WiberClient, string, CancellationToken, Task<T>> find)

@@ -38,7 +38,7 @@ internal static class TopicsVerb
                 OwnTopics own = foldsQueues ? await OwnTopics.ReadAsync(client, context.CancellationToken) : new([]);
                 TopicDescription[] shown = [.. topics.Where(topic => own.FindQueue(topic.Topic) is null)];
                 return (
-                    context.IsJson ? [JsonLine.Of(new TopicList { Topics = topics })] : TopicsText.Of(shown, context.Palette),
+                    context.IsJson ? [JsonLine.Of(new TopicList { Topics = shown })] : TopicsText.Of(shown, context.Palette),
                     topics.Count - shown.Length);
             },
             CreateCreate(runner, verbs),

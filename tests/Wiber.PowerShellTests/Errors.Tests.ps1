@@ -292,7 +292,7 @@ Describe 'Binding' {
 
         It 'selects <Expected> in <Line>' -ForEach @(
             @{ Line = 'Get-WiberCluster | Get-WiberNode'; Expected = 'n1' }
-            @{ Line = '$cluster, "two" | Get-WiberTopic | Where-Object Topic -Match "^(jobs|two)"'; Expected = 'jobs jobs.dead jobs.job-output two two' }
+            @{ Line = '$cluster, "two" | Get-WiberTopic | Where-Object Topic -Match "^(jobs|two)"'; Expected = 'jobs two two' }
             @{ Line = '$cluster | Get-WiberTopic -Topic { "two" }'; Expected = 'two' }
             @{ Line = 'Get-WiberTopic jobs | Get-WiberConsumerGroup'; Expected = 'first second' }
             @{ Line = 'Get-WiberConsumerGroup readers | Get-WiberTopic'; Expected = 'two' }

@@ -225,7 +225,7 @@ function Add-DeadJob([string] $Topic, [string] $Queue, [string] $Id = (New-Guid)
 function Reset-Render {
     Get-WiberHandler | Unregister-WiberHandler
     Wait-NoMember
-    Get-WiberQueue | Remove-WiberQueue
+    Get-WiberConsumerGroup | Remove-WiberConsumerGroup
     Get-WiberTopic render* | Remove-WiberTopic
     $null = New-WiberQueue render -Attempts 2 -Pause 100ms
     'intro', 'outro' | ForEach-Object { $null = Start-WiberJob render "$_.mp4" -Id $_ }

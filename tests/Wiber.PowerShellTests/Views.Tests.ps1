@@ -95,24 +95,22 @@ Describe 'A queue' {
         Stop-ScenarioCluster $cluster
     }
 
-    It 'is displayed without groups, which a script still receives' {
+    It 'is listed without groups' {
         (ConvertTo-Screen (Get-WiberQueue | Out-String -Width 80)) -replace ' +', ' ' -notmatch '^-' | Should -Be @(
             'Name Status WaitingNow Running Retrying Dead Done Workers', 'mail Idle 0 0 0 0 0 0', 'reports Failing 0 0 0 1 0 1')
-        (Get-WiberQueue).Group | Should -Be billing, mail, reports
+        (Get-WiberQueue).Group | Should -Be mail, reports
         $null = Get-WiberQueue -OutVariable all | Out-String
-        $all.Group | Should -Be billing, mail, reports
+        $all.Group | Should -Be mail, reports
         (Get-WiberQueue | Where-Object Status -EQ Failing).State | Should -Be Stable
         (Get-WiberQueue reports | Get-WiberJob -State Dead).Job | Should -Be rep-stock
     }
 
-    It 'has topics that are displayed on request, and that a script still receives' {
+    It 'has topics that are listed on request' {
         (ConvertTo-Screen (Get-WiberTopic -InformationVariable note 6>$null | Out-String)) -replace ' .*' | Should -Be Topic, '-----', orders
         "$note" | Should -BeLike '*not shown: 6.*Get-WiberTopic `*'
         Get-WiberTopic * | Out-String | Should -Match reports.job-output
-        (Get-WiberTopic).Topic | Should -Be mail, mail.dead, mail.job-output, orders, reports, reports.dead, reports.job-output
-        $null = Get-WiberTopic -OutVariable all | Out-String
-        $all.Topic | Should -Contain reports.dead
-        Get-WiberTopic | ForEach-Object Topic | Out-String | Should -Match reports.dead
+        (Get-WiberTopic *).Topic | Should -Be mail, mail.dead, mail.job-output, orders, reports, reports.dead, reports.job-output
+        (Get-WiberTopic).Topic | Should -Be orders
         (Get-WiberDeadLetter reports).Topic | Get-Unique | Should -Be reports.dead
     }
 

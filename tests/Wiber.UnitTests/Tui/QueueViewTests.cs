@@ -100,7 +100,7 @@ public sealed class QueueViewTests(SingleNode node) : IClassFixture<SingleNode>,
     {
         await _client.CreateQueueAsync("piped");
 
-        Assert.Matches("\npiped +empty ", (await PipeAsync("groups")).Output);
+        Assert.Matches("\npiped +empty ", (await PipeAsync("groups", "--all")).Output);
         Assert.StartsWith("queue piped: empty,", (await PipeAsync("groups", "describe", "piped")).Output, StringComparison.Ordinal);
         Assert.Matches("\npiped +idle ", (await ShowAsync("groups", "--all")).Output);
 
@@ -138,21 +138,21 @@ public sealed class QueueViewTests(SingleNode node) : IClassFixture<SingleNode>,
     }
 
     [Fact]
-    public async Task Only_a_terminal_folds_the_topics_and_the_group_of_a_queue()
+    public async Task Every_output_folds_the_topics_and_the_group_of_a_queue()
     {
         await _client.CreateQueueAsync("folded");
         await _client.StartJobAsync("folded", "a");
         await FailingWorker.RunAsync(_client, "folded", "folded");
         await _client.PublishAsync("visible", "a");
 
-        foreach (string[] command in (string[][])[["topics"], ["groups"]])
+        foreach (string[] command in (string[][])[["topics"], ["groups"], ["topics", "list"], ["groups", "list"]])
         {
             ConsoleRun folded = await ShowAsync(command);
             Assert.DoesNotContain("folded", folded.Output, StringComparison.Ordinal);
             Assert.Contains("--all", folded.Error, StringComparison.Ordinal);
             Assert.Contains("folded", (await ShowAsync([.. command, "--all"])).Output, StringComparison.Ordinal);
-            Assert.Contains("folded", (await ShowAsync([.. command, "--json"])).Output, StringComparison.Ordinal);
-            Assert.Contains("folded", (await PipeAsync(command)).Output, StringComparison.Ordinal);
+            Assert.DoesNotContain("folded", (await ShowAsync([.. command, "--json"])).Output, StringComparison.Ordinal);
+            Assert.DoesNotContain("folded", (await PipeAsync(command)).Output, StringComparison.Ordinal);
         }
 
         Assert.Contains("wiber jobs folded --state dead", (await ShowAsync("dead", "list", "folded.dead")).Error, StringComparison.Ordinal);

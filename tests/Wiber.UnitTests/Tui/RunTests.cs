@@ -77,7 +77,7 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.StartsWith("queue q: paused", await SucceedAsync("groups", "pause", "q"), StringComparison.Ordinal);
-        Assert.Matches(@"(?m)^q +paused .* queue", await SucceedAsync("groups"));
+        Assert.Matches(@"(?m)^q +paused .* queue", await SucceedAsync("groups", "--all"));
         Assert.Matches(
             @"(?s)jobs: 1 waiting, 0 running, 0 retrying, 1 dead.*oldest unfinished message: jobs\[0\]@2",
             await SucceedAsync("groups", "describe", "q"));
