@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Wiber.Client.Text;
 
-/// <summary>Parses ISO 8601 timestamps.</summary>
+/// <summary>Parses and formats ISO 8601 timestamps.</summary>
 internal static partial class Instant
 {
     private const DateTimeStyles Utc = DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal;
@@ -29,7 +29,15 @@ internal static partial class Instant
     /// <param name="zone">The time zone to assume if the text has no offset.</param>
     /// <param name="time">The parsed time.</param>
     public static bool TryParseTyped(string text, DateTimeStyles zone, out DateTimeOffset time) =>
-        DateTimeOffset.TryParseExact(Normalize(text), Typed, CultureInfo.InvariantCulture, zone | DateTimeStyles.AllowWhiteSpaces, out time);
+        DateTimeOffset.TryParseExact(
+            Normalize(text).Replace(" UTC", "Z", StringComparison.Ordinal), Typed, CultureInfo.InvariantCulture, zone | DateTimeStyles.AllowWhiteSpaces, out time);
+
+    /// <summary>Formats a time, and appends its offset unless the text is read as the same instant in the reader's time zone.</summary>
+    public static string Format(DateTimeOffset time, string format, TimeZoneInfo reader)
+    {
+        bool needsOffset = reader.GetUtcOffset(time) != time.Offset || reader.IsAmbiguousTime(time);
+        return time.ToString(needsOffset ? format + "zzz" : format, CultureInfo.InvariantCulture);
+    }
 
     /// <summary>Whether a text is a local time without a date that has passed today. As a due time, it may be meant for tomorrow.</summary>
     public static bool IsPastTimeOfDay(string text) =>

@@ -43,8 +43,8 @@ internal static class Quantity
     }
 
     /// <summary>
-    /// Tries to parse a duration, such as <c>90s</c> or <c>1h30m</c>, as milliseconds. Each number needs a unit, except for a lone 0. A
-    /// capital M is rejected, because it can mean months.
+    /// Tries to parse a duration, such as <c>90s</c>, <c>1h30m</c> or <c>1h 30m</c>, as milliseconds. Each number needs a unit, except
+    /// for a lone 0. A capital M is rejected, because it can mean months.
     /// </summary>
     public static bool TryParseTime(string text, out long ms)
     {
@@ -59,7 +59,8 @@ internal static class Quantity
             }
             while (end < text.Length && (char.IsAsciiDigit(text[end - 1]) || !char.IsAsciiDigit(text[end])));
 
-            if (text[end - 1] == 'M' || !TryParse(text[start..end], ParsedTimes, out long part) || part > long.MaxValue - sum)
+            string term = text[start..end].TrimEnd(' ');
+            if (term.EndsWith('M') || !TryParse(term, ParsedTimes, out long part) || part > long.MaxValue - sum)
             {
                 return text == "0";
             }

@@ -175,14 +175,13 @@ public sealed class InstantTransformationAttribute : ArgumentTransformationAttri
         }
     }
 
-    /// <summary>Whether a text starts with a day, month or year and the session's date separator, as Export-Csv writes dates.</summary>
-    private static bool IsLocalDate(string text)
-    {
-        string date = text.TrimStart();
-        int digits = date.TakeWhile(char.IsAsciiDigit).Count();
-        return digits is 1 or 2 or 4
-            && date[digits..].StartsWith(CultureInfo.CurrentCulture.DateTimeFormat.DateSeparator.Trim(), StringComparison.Ordinal);
-    }
+    /// <summary>
+    /// Whether a text starts with a complete date in the session's format, as Export-Csv writes it. A table's MM-dd has no year, and
+    /// some cultures would swap its month and day.
+    /// </summary>
+    private static bool IsLocalDate(string text) =>
+        text.Split(CultureInfo.CurrentCulture.DateTimeFormat.DateSeparator.Trim(), StringSplitOptions.TrimEntries)
+            is [{ Length: 1 or 2 or 4 } first, { Length: <= 3 }, _, ..] && first.All(char.IsAsciiDigit);
 }
 
 /// <summary>Takes addresses of nodes as a Uri, or as a text with or without scheme and port.</summary>

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Wiber.Client.Api.Groups;
 
 namespace Wiber.Tui.Formatting;
@@ -16,9 +15,7 @@ internal static class CausesText
     public static IEnumerable<string> ToTable(IReadOnlyList<JobCause> causes, Palette palette, bool needsQueue)
     {
         bool isTerminal = palette.Width is not null;
-        Cell ToCell(DateTimeOffset? time) => Cell.Of(time is not { } known ? null
-            : isTerminal ? palette.Format(known, "MM-dd HH:mm")
-            : known.UtcDateTime.ToString("s", CultureInfo.InvariantCulture));
+        Cell ToCell(DateTimeOffset? time) => Cell.Of(time is { } known ? palette.Format(known) : null);
 
         bool hasDetails = !(palette.Width < DetailsWidthMin);
         string first = isTerminal ? "first" : "first (UTC)";

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Wiber.Client.Api.Groups;
 
 namespace Wiber.Tui.Formatting;
@@ -20,9 +19,7 @@ internal static class HistoryText
         foreach (QueueHour hour in hours)
         {
             table.Add(
-                new Cell(palette.Width is null
-                    ? hour.Start.UtcDateTime.ToString("s", CultureInfo.InvariantCulture)
-                    : palette.Format(hour.Start, "MM-dd HH:mm")),
+                new Cell(palette.Format(hour.Start)),
                 Cell.Of(hour.Done),
                 Cell.Of(hour.Dead) with { Tone = hour.Dead > 0 ? Tone.Bad : Tone.Plain });
         }

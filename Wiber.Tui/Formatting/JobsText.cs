@@ -35,9 +35,7 @@ internal static class JobsText
                 Cell.Of(job.Key),
                 Cell.Of(job.WorkerLabel),
                 Cell.Of(job.NextRetry - now is { } left ? Quantity.RoughTime(Math.Max(0, (long)left.TotalMilliseconds)) : null),
-                Cell.Of(job.Time is not { } known ? null
-                    : isTerminal ? palette.Format(known, "MM-dd HH:mm")
-                    : known.UtcDateTime.ToString("s", CultureInfo.InvariantCulture)),
+                Cell.Of(job.Time is { } known ? palette.Format(known) : null),
                 new Cell(TextColumns.Truncate(job.Preview?.ReplaceLineEndings(" ") ?? "-", palette.Width ?? PayloadWidthMax)),
                 Cell.Of(job.DescribeLatest()) with { Tone = Tone.Faint });
         }

@@ -18,7 +18,7 @@ internal static class MessageLine
 
     /// <summary>
     /// Formats a message as <c>[2026-11-21 03:04:05.123] sender: text</c>. A terminal gets local times and escaped control
-    /// characters, and other output gets UTC. A delayed message begins with its topic and due time.
+    /// characters, and other output gets UTC with a Z. A delayed message begins with its topic and due time.
     /// </summary>
     /// <param name="message">The message.</param>
     /// <param name="isForTerminal">Whether the line is for a terminal.</param>
@@ -50,8 +50,9 @@ internal static class MessageLine
         return $"{answer.Topic}[{answer.Partition}]{place}{id}{due}{(answer.Duplicate ? " duplicate" : "")}";
     }
 
-    private static string Format(DateTimeOffset time, bool isLocal) =>
-        (isLocal ? time.LocalDateTime : time.UtcDateTime).ToString(TimeFormat, CultureInfo.InvariantCulture);
+    private static string Format(DateTimeOffset time, bool isLocal) => isLocal
+        ? Instant.Format(time.ToLocalTime(), TimeFormat, TimeZoneInfo.Local)
+        : time.UtcDateTime.ToString(TimeFormat + "Z", CultureInfo.InvariantCulture);
 }
 
 /// <summary>Documents as one line of JSON each, with letters of all languages as they are.</summary>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Wiber.Client.Api;
+using Wiber.Client.Text;
 
 namespace Wiber.Tui.Formatting;
 
@@ -19,8 +20,8 @@ internal static class SchedulesText
         {
             string? Format(DateTimeOffset? time) => time is not { } known ? null
                 : palette.Width is not null && FindZone(schedule) is { } zone
-                    ? TimeZoneInfo.ConvertTime(known, zone)
-                        .ToString(known.Second == 0 ? "yyyy-MM-dd HH:mm" : "yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)
+                    ? Instant.Format(
+                        TimeZoneInfo.ConvertTime(known, zone), known.Second == 0 ? "yyyy-MM-dd HH:mm" : "yyyy-MM-dd HH:mm:ss", palette.Zone ?? TimeZoneInfo.Local)
                 : known.ToString("u", CultureInfo.InvariantCulture);
 
             table.Add(
@@ -56,6 +57,7 @@ internal static class SchedulesText
         foreach (ScheduleRun run in schedule.RecentRuns)
         {
             Cell[] row = ToRow(run, zone, now);
+            row[0] = palette.Width is null ? new Cell(run.Time.ToString("u", CultureInfo.InvariantCulture)) : row[0];
             table.Add(showsDied ? row : [.. row[..^2], row[^1]]);
         }
 

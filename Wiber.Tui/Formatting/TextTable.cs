@@ -188,6 +188,10 @@ internal readonly record struct Palette(bool IsEnabled, int? Width = null)
     /// <summary>The time zone of a job's times in a terminal, or null for the local one.</summary>
     public TimeZoneInfo? Zone { get; init; }
 
+    /// <summary>Formats the time of a table cell: short and local in a terminal, and otherwise complete and in UTC.</summary>
+    public string Format(DateTimeOffset time) =>
+        Width is null ? time.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z" : Format(time, "MM-dd HH:mm");
+
     /// <summary>Formats a time in <see cref="Zone"/>.</summary>
     public string Format(DateTimeOffset time, string format) =>
         TimeZoneInfo.ConvertTime(time, Zone ?? TimeZoneInfo.Local).ToString(format, CultureInfo.InvariantCulture);

@@ -12,8 +12,8 @@ internal static class MessagePrinter
     public const string Notes = """
         Each message is printed as [2026-11-21 03:04:05.123] sender: text, and "sender: " is omitted if there is no sender.
         On a terminal, the time is local, and control characters are escaped (\n, \x1b), so that a message cannot control the
-        terminal. In a pipe or file, the time is in UTC, and the text is unchanged. Binary payloads are shown in base64, and a
-        null payload as (null). With --json, each message is printed as one line of JSON.
+        terminal. In a pipe or file, the time is in UTC and ends with Z, and the text is unchanged. Binary payloads are shown in
+        base64, and a null payload as (null). With --json, each message is printed as one line of JSON.
         """;
 
     /// <summary>Prints messages until they end or there were enough.</summary>

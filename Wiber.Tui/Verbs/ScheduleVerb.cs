@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
@@ -227,7 +226,7 @@ internal static class ScheduleVerb
         context.Print(context.IsJson ? [schedule.Json.GetRawText()] : SchedulesText.ToTable([schedule], context.Palette));
         if (!context.IsJson && schedule.NextRuns is [_, ..] runs)
         {
-            string times = string.Join(", ", runs.Select(run => run.ToString("ddd yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)));
+            string times = string.Join(", ", runs.Select(run => Instant.Format(run, "ddd yyyy-MM-dd HH:mm:ss", TimeZoneInfo.Local)));
             context.Print(context.Palette.Wrap([$"next runs in {schedule.TimeZone}: {times}"]));
         }
 

@@ -160,7 +160,7 @@ internal sealed partial record WayOut(
     }
 
     /// <summary>A message may have several lines; each begins with its time.</summary>
-    [GeneratedRegex(@"^\[\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3}\] ", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^\[\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3}Z\] ", RegexOptions.Multiline)]
     private static partial Regex MessageStart();
 
     private static async Task<IEnumerable<Seen>> ReadLinesAsync(WaySurroundings ways, string topic, int count)

@@ -52,7 +52,7 @@ public sealed class QuantityTests
     [InlineData("7y")]
     [InlineData("1h30")]
     [InlineData("1h0")]
-    [InlineData("1h 30m")]
+    [InlineData("1M 30s")]
     [InlineData("1h30M")]
     [InlineData("1M30s")]
     [InlineData("24:00:00")]

@@ -225,8 +225,8 @@ public sealed class FormattingTests
         Assert.Equal(
             $@"[{message.Timestamp!.Value.LocalDateTime:yyyy-MM-dd HH:mm:ss.fff}] al\nice: a\x1b[2J",
             MessageLine.Of(message with { Sender = "al\nice" }, isForTerminal: true));
-        Assert.Equal("[2026-11-21 03:04:05.123] alice: a\e[2J", MessageLine.Of(message, isForTerminal: false));
-        Assert.Equal("[2026-11-21 03:04:05.123] a\e[2J", MessageLine.Of(message with { Sender = null }, isForTerminal: false));
+        Assert.Equal("[2026-11-21 03:04:05.123Z] alice: a\e[2J", MessageLine.Of(message, isForTerminal: false));
+        Assert.Equal("[2026-11-21 03:04:05.123Z] a\e[2J", MessageLine.Of(message with { Sender = null }, isForTerminal: false));
     }
 
     [Fact]
@@ -236,7 +236,7 @@ public sealed class FormattingTests
         Message waiting = Message("call ana") with { Topic = PlannedDelivery.WaitingTopic, HeaderList = planned.ToHeaders() };
 
         Assert.Equal(
-            "[2026-11-21 03:04:05.123] (reminders until 2027-01-01 00:00:00.000) alice: call ana",
+            "[2026-11-21 03:04:05.123Z] (reminders until 2027-01-01 00:00:00.000Z) alice: call ana",
             MessageLine.Of(waiting, isForTerminal: false));
     }
 
@@ -246,7 +246,7 @@ public sealed class FormattingTests
         byte[] bytes = [0, 0xff];
         Message message = Message("") with { IsPayloadNull = true, KeyBytes = bytes };
 
-        Assert.Equal("[2026-11-21 03:04:05.123] alice: (null)", MessageLine.Of(message, isForTerminal: false));
+        Assert.Equal("[2026-11-21 03:04:05.123Z] alice: (null)", MessageLine.Of(message, isForTerminal: false));
         Assert.Equal("base64:AP8=", MessageText.Key(message));
         Assert.Equal(
             ["x", "(null)", "base64:AP8=", "y"],
