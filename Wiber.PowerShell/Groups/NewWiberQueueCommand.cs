@@ -1,4 +1,5 @@
 using System.Management.Automation;
+using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
@@ -60,6 +61,7 @@ public sealed class NewWiberQueueCommand : QueuePolicyCommand
         {
             QueuePolicy policy = Policy with { Topic = Topic };
             bool? runExisting = IsSpecified(nameof(RunExisting)) ? RunExisting.IsPresent : null;
+            Await(token => connection.Client.CheckQueueTopicAsync(Queue, Topic, runExisting, "-RunExisting", token));
             QueueDescription queue = Apply(token => connection.Client.DeclareQueueAsync(Queue, policy, runExisting, Force, token));
             WriteObject(new WiberQueuePolicy(queue.Queue, queue.Policy, connection.ConfigOrAddresses));
         }

@@ -38,7 +38,7 @@ public sealed class GetWiberMessageCommand : MessageReadCommand
     public int? Last { get; set; }
 
     /// <summary>
-    /// Gets only the message at this offset of -Partition, or of partition 0 if you omit -Partition. Cannot be combined with other search
+    /// Gets only the message at this offset of -Partition, which is required if the topic has several. Cannot be combined with other search
     /// parameters.
     /// </summary>
     [Parameter]
@@ -75,7 +75,8 @@ public sealed class GetWiberMessageCommand : MessageReadCommand
         ClusterConnection connection = ConnectToLeader();
         if (Offset is { } offset)
         {
-            WriteObject(Show(Await(token => FindAsync(connection, Partition ?? 0, offset, token)), connection));
+            int selected = Await(token => connection.Client.ResolvePartitionAsync(Topic, Partition, "-Partition", token));
+            WriteObject(Show(Await(token => FindAsync(connection, selected, offset, token)), connection));
             return;
         }
 

@@ -1,5 +1,6 @@
 using System.Management.Automation;
 using Wiber.Client;
+using Wiber.Client.Api;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Parameters;
@@ -24,6 +25,7 @@ namespace Wiber.PowerShell.Messages;
 public sealed class RemoveWiberMessageCommand : ClusterCommand
 {
     private readonly RecreatedTopicCheck _check = new();
+    private readonly HashSet<(WiberClient Client, string Topic)> _unpartitioned = [];
     private BatchedWork<Deletion>? _deletions;
 
     /// <summary>Specifies the topic.</summary>
@@ -38,11 +40,11 @@ public sealed class RemoveWiberMessageCommand : ClusterCommand
     [NotBlank]
     public long Offset { get; set; }
 
-    /// <summary>Specifies the partition.</summary>
+    /// <summary>Specifies the partition. It is required if the topic has several.</summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
     [ValidateRange(0, int.MaxValue)]
     [NotBlank]
-    public int Partition { get; set; }
+    public int? Partition { get; set; }
 
     internal override ObjectKind? RelatedKind => ObjectKind.Message;
 
@@ -50,13 +52,20 @@ public sealed class RemoveWiberMessageCommand : ClusterCommand
 
     internal override void Begin() => _deletions = new BatchedWork<Deletion>(this, DeleteAsync);
 
-    internal override void ProcessInput() => Guard($"{Topic}[{Partition}]@{Offset}", () =>
+    internal override void ProcessInput() => Guard($"{Topic}[{Partition ?? 0}]@{Offset}", () =>
     {
         ClusterConnection connection = Connect();
-        _check.Run(this, Topic, Partition, Offset);
-        if (ShouldProcess($"message {Topic}[{Partition}]@{Offset}, cluster of {connection.ConfigOrAddresses}", "Delete"))
+        if (Partition is null && !_unpartitioned.Contains((connection.Client, Topic)))
         {
-            _deletions!.Add(new Deletion(connection.Client, Topic, Partition, Offset));
+            Await(token => connection.Client.ResolvePartitionAsync(Topic, partition: null, "-Partition", token));
+            _unpartitioned.Add((connection.Client, Topic));
+        }
+
+        var deletion = new Deletion(connection.Client, Topic, Partition ?? 0, Offset);
+        _check.Run(this, Topic, deletion.Partition, Offset);
+        if (ShouldProcess($"message {deletion}, cluster of {connection.ConfigOrAddresses}", "Delete"))
+        {
+            _deletions!.Add(deletion);
         }
     });
 

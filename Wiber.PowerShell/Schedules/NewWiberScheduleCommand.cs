@@ -74,7 +74,7 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
     [ValidateNotNull]
     public object Payload { get; set; } = "";
 
-    /// <summary>Specifies the IANA or Windows name of the time zone, such as (Get-TimeZone).Id. Default: local for a queue, or else UTC.</summary>
+    /// <summary>Specifies the IANA or Windows name of the time zone, such as Europe/Berlin. Default: the local one.</summary>
     [Parameter(ValueFromPipelineByPropertyName = true)]
     [ArgumentCompleter(typeof(NoCompleter))]
     [NoScriptBlock]
@@ -125,7 +125,7 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
         {
             var options = new ScheduleOptions
             {
-                TimeZone = TimeZone ?? (_isForQueue ? TimeZoneInfo.Local.Id : null),
+                TimeZone = TimeZone ?? TimeZoneInfo.Local.Id,
                 Missed = Missed,
                 OwnSkipIfUnfinished = ReadSwitch(nameof(SkipIfUnfinished), SkipIfUnfinished),
                 IsForQueue = _isForQueue,

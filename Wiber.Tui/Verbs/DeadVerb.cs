@@ -107,7 +107,7 @@ internal static class DeadVerb
             DeadLetter letter = await FindAsync(
                 client,
                 context.Arguments.GetRequiredValue(topic),
-                context.Arguments.GetValue(partition) ?? 0,
+                context.Arguments.GetValue(partition),
                 context.Arguments.GetValue(offset),
                 context.CancellationToken);
             foreach (string line in context.IsJson ? [JsonLine.Of(letter.Message)] : Describe(letter))
@@ -157,7 +157,7 @@ internal static class DeadVerb
             using WiberClient client = await context.ConnectToLeaderAsync(await context.LoadClusterAsync());
             IAsyncEnumerable<DeadLetter> letters = context.Arguments.GetValue(all)
                 ? ReadAsync(client, context, name, wanted)
-                : FindAllAsync(client, name, wanted ?? 0, context.Arguments.GetRequiredValue(offsets), context.CancellationToken);
+                : FindAllAsync(client, name, wanted, context.Arguments.GetRequiredValue(offsets), context.CancellationToken);
             bool isKept = false;
             bool skipsCancelled = context.Arguments.GetValue(all);
             await foreach (DeadLetter[] batch in letters.Chunk(skipsCancelled ? SendBackBatch : 1))
@@ -256,7 +256,7 @@ internal static class DeadVerb
     private static async IAsyncEnumerable<DeadLetter> FindAllAsync(
         WiberClient client,
         string topic,
-        int partition,
+        int? partition,
         IEnumerable<long> offsets,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -267,8 +267,9 @@ internal static class DeadVerb
     }
 
     private static async Task<DeadLetter> FindAsync(
-        WiberClient client, string topic, int partition, long offset, CancellationToken cancellationToken)
+        WiberClient client, string topic, int? partition, long offset, CancellationToken cancellationToken)
     {
+        partition = await client.ResolvePartitionAsync(topic, partition, "--partition", cancellationToken);
         FetchAnswer answer = await client.FetchAsync(
             topic, FetchStart.At(offset), 1, partition: partition, cancellationToken: cancellationToken);
         return answer.Messages is [var message] && message.Offset == offset && DeadLetter.Find(message) is { } letter

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using Wiber.Client;
 using Wiber.Client.Api;
@@ -17,9 +16,9 @@ internal static class GatewayVerb
         var verb = new Verb("gateway", "Serve a web dashboard to monitor and control the cluster.", """
             Serves the dashboard and its API, and proxies the cluster's /v1 API with failover across all nodes. Press Ctrl+C to stop
             the gateway; the nodes keep running. By default only this machine can connect, and without tokens only your account
-            and administrators. With --address, other machines connect over TLS (see `wiber cert gateway`), or without encryption if
-            you add --allow-plaintext. If the cluster uses API tokens, browsers prompt for one as a password, and get its
-            rights. With --json, prints {"url"} as soon as it is listening.
+            and administrators. --address requires API tokens. Other machines then connect over TLS (see `wiber cert gateway`), or
+            without encryption if you add --allow-plaintext. If the cluster uses tokens, browsers prompt for one as a password, and get
+            its rights. With --json, prints {"url"} as soon as it is listening.
 
             Examples:
               wiber gateway
@@ -44,6 +43,14 @@ internal static class GatewayVerb
             AllowPlaintext = place.IsPlaintextAllowed(context),
             Client = context.ClientOptions,
         };
+        if (!IPAddress.IsLoopback(address) && options.Cluster.Security.Tokens is null)
+        {
+            throw new CommandException(
+                ExitCode.Usage,
+                $"--address {address} requires API tokens, because anyone who can reach the port could stop nodes and read messages; "
+                    + "set tokens under [security] in cluster.toml, or omit --address");
+        }
+
         try
         {
             await using GatewayHost gateway = await GatewayHost.StartAsync(options, context.CancellationToken);
@@ -52,13 +59,6 @@ internal static class GatewayVerb
                 ? JsonLine.Of(new GatewayDocument(url))
                 : $"dashboard: {url}    Ctrl+C stops the dashboard; the nodes keep running");
             await context.Output.FlushAsync(context.CancellationToken);
-            if (!IPAddress.IsLoopback(address) && options.Cluster.Security.Tokens is null)
-            {
-                context.Error.WriteLine(string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"warning: anyone who can reach port {port} on this machine can stop nodes and read messages"));
-            }
-
             await TellProblemsAsync(context, options.Cluster);
             await GatewayHost.ServeAsync(context.CancellationToken);
             return ExitCode.Done;

@@ -62,12 +62,13 @@ internal static class QueueVerb
                 "Replace the policy of an existing queue. Omitted values return to their defaults, except for the retention.",
         };
         verb.AddOptions(topic, runExisting, force);
-        return BindPolicy(runner, verb, (context, client, name) => client.DeclareQueueAsync(
-            name,
-            policy.Read(context.Arguments) with { Topic = context.Arguments.GetValue(topic) },
-            context.Arguments.GetValue(runExisting),
-            context.Arguments.GetValue(force),
-            context.CancellationToken));
+        return BindPolicy(runner, verb, async (context, client, name) =>
+        {
+            QueuePolicy wanted = policy.Read(context.Arguments) with { Topic = context.Arguments.GetValue(topic) };
+            bool? runsExisting = context.Arguments.GetValue(runExisting);
+            await client.CheckQueueTopicAsync(name, wanted.Topic, runsExisting, runExisting.Name, context.CancellationToken);
+            return await client.DeclareQueueAsync(name, wanted, runsExisting, context.Arguments.GetValue(force), context.CancellationToken);
+        });
     }
 
     private static Verb CreateSet(CommandRunner runner)

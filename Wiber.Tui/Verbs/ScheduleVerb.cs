@@ -85,7 +85,7 @@ internal static class ScheduleVerb
         var text = new Argument<string?>("TEXT") { Description = "The payload. Default: empty.", Arity = ArgumentArity.ZeroOrOne };
         var zone = new Option<string?>("--time-zone", "-z")
         {
-            Description = "The IANA or Windows name of the time zone. Default: local for a queue, and otherwise UTC.",
+            Description = "The IANA or Windows name of the time zone. Default: the local one.",
             HelpName = "ZONE",
         };
         var missed = new Option<string?>("--missed")
@@ -124,7 +124,7 @@ internal static class ScheduleVerb
             bool isForQueue = given.GetValue(isQueue) || await client.IsQueueTopicAsync(target, context.CancellationToken);
             var options = new ScheduleOptions
             {
-                TimeZone = given.GetValue(zone) ?? (isForQueue ? TimeZoneInfo.Local.Id : null),
+                TimeZone = given.GetValue(zone) ?? TimeZoneInfo.Local.Id,
                 Missed = Enum.Parse<MissedRuns>(given.GetValue(missed) ?? "once", ignoreCase: true),
                 OwnSkipIfUnfinished = given.GetResult(skip) is { Implicit: false } ? given.GetValue(skip) : null,
                 IsForQueue = isForQueue,

@@ -14,7 +14,7 @@ $pages = @{
     console         = @{ Nodes = 3; Setup = { Add-DeadJob orders audit; Set-Program render 'echo "rendered $(cat $WIBER_MESSAGE_PAYLOAD_FILE)"' } }
     delays          = @{ Setup = { Add-Csv } }
     'disk-space'    = @{ Fill = @{ NAME = 'orders'; NODE = 'n1' }; Setup = { 1..1000 | Send-WiberMessage orders } }
-    gateway         = @{ Fill = @{ NAME = 'localhost' } }
+    gateway         = @{ Fill = @{ NAME = 'localhost' }; Setup = { Enable-Token } }
     groups          = @{ Setup = { New-WiberTopic orders -Partitions 4; Add-DeadJob orders audit } }
     growing         = @{ Blocks = 'RecoveryGuideTests'; Nodes = 3 }
     http            = @{ Blocks = 'DocumentedCurlTests' }

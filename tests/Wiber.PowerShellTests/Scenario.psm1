@@ -201,7 +201,8 @@ function Start-Pipeline {
 function New-PlainQueue {
     param([string[]] $Name, [string] $Topic)
     foreach ($queue in $Name) {
-        $null = New-WiberQueue $queue -Topic ($Topic ? $Topic : $queue) -RunExisting -Attempts 0 -Pause 1s -LongestPause 1m -TimeLimit 0 `
+        $existing = $Topic -and -not (Get-WiberTopic $Topic -ErrorAction Ignore) ? @{} : @{ RunExisting = $true }
+        $null = New-WiberQueue $queue -Topic ($Topic ? $Topic : $queue) @existing -Attempts 0 -Pause 1s -LongestPause 1m -TimeLimit 0 `
             -KeepOutput:$false -WhatIf:$false -ErrorAction Stop -WarningAction Ignore @args
     }
 }
