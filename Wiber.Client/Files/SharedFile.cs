@@ -53,11 +53,22 @@ internal static class SharedFile
         new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
 
     /// <summary>Reads a file that a running node might have open. On Windows, <see cref="File.ReadAllBytes"/> would fail.</summary>
-    internal static byte[] ReadAllBytes(string path)
+    /// <exception cref="IOException">The file cannot be read, or exceeds the limit. A pipe or device has no length to check first.</exception>
+    internal static byte[] ReadAllBytes(string path, int bytesMax = int.MaxValue)
     {
         using FileStream file = OpenRead(path);
         using var content = new MemoryStream();
-        file.CopyTo(content);
+        byte[] buffer = new byte[16 * 1024];
+        while (file.Read(buffer) is > 0 and var length)
+        {
+            if (content.Length + length > bytesMax)
+            {
+                throw new IOException($"the file is larger than the limit of {bytesMax} bytes");
+            }
+
+            content.Write(buffer, 0, length);
+        }
+
         return content.ToArray();
     }
 

@@ -97,13 +97,5 @@ internal static class InputText
     /// <exception cref="TextEncodingException">The text is not in a supported encoding.</exception>
     /// <exception cref="IOException">The file cannot be read or is too large.</exception>
     /// <exception cref="UnauthorizedAccessException">The caller lacks permission to read the file.</exception>
-    public static string ReadFile(string path, int bytesMax)
-    {
-        using FileStream file = SharedFile.OpenRead(path);
-        byte[] buffer = new byte[bytesMax + 1];
-        int length = file.ReadAtLeast(buffer, buffer.Length, throwOnEndOfStream: false);
-        return length <= bytesMax
-            ? Decode(buffer.AsSpan(0, length))
-            : throw new IOException($"the file is larger than the limit of {bytesMax} bytes");
-    }
+    public static string ReadFile(string path, int bytesMax) => Decode(SharedFile.ReadAllBytes(path, bytesMax));
 }

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Faults;
+using Wiber.Client.Text;
 using Wiber.Tui.CommandLine;
 
 namespace Wiber.Tui.Verbs;
@@ -12,6 +13,7 @@ namespace Wiber.Tui.Verbs;
 internal static class FaultVerb
 {
     private const long WaitMsDefault = 30_000;
+    private const int NamesBytesMax = 64 << 20;
 
     public static Verb Create(CommandRunner runner) => new("fault", "Test your application against faults at exact messages.", """
         Examples:
@@ -207,7 +209,8 @@ internal static class FaultVerb
             ? Enum.Parse<T>(text.Replace("-", ""), ignoreCase: true)
             : throw new CommandException(ExitCode.Usage, FaultNames.FindProblem(kind, text, Enum.GetNames<T>())!);
 
-    private static string[] ReadNames(string path) => [.. File.ReadLines(path).Select(line => line.Trim()).Where(line => line.Length > 0)];
+    private static string[] ReadNames(string path) =>
+        InputText.ReadFile(path, NamesBytesMax).Split(['\r', '\n'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     private static string ReadField(Message message, string field)
     {

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Files;
 using Wiber.Client.Importing;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
@@ -171,22 +172,19 @@ internal static class SendVerb
             throw new CommandException(ExitCode.Usage, $"--file {file}: the file does not exist");
         }
 
-        if (file.Length > MessageBatchLimits.PayloadBytesMax)
-        {
-            throw new CommandException(
-                ExitCode.Usage,
-                $"--file {file} is {file.Length} bytes, which exceeds the maximum message size of {MessageBatchLimits.PayloadBytesMax} "
-                + "bytes");
-        }
-
-        byte[] payload = await File.ReadAllBytesAsync(file.FullName, context.CancellationToken);
         try
         {
-            return import.CreateMessage(payload);
+            // A pipe can block, and Ctrl+C must still end the command.
+            Task<byte[]> reading = Task.Run(() => SharedFile.ReadAllBytes(file.FullName, MessageBatchLimits.PayloadBytesMax));
+            return import.CreateMessage(await reading.WaitAsync(context.CancellationToken));
         }
         catch (TextEncodingException error)
         {
             throw new CommandException(ExitCode.Usage, $"--file {file}: {error.Message}; if it is binary, {import.BinaryRemedy}", error);
+        }
+        catch (IOException error)
+        {
+            throw new CommandException(ExitCode.Usage, $"--file {file}: {error.Message}", error);
         }
     }
 }
