@@ -61,14 +61,25 @@ public sealed partial class WiberClient
     /// <exception cref="WiberApiException">The request was rejected or did not complete in time.</exception>
     public async Task<string> MoveLeaderAsync(string? node = null, CancellationToken cancellationToken = default)
     {
-        LeaderAnswer answer = await ChangeAsync(
-            HttpMethod.Post,
-            "/v1/leader",
-            new LeaderMove { Node = node },
-            WiberJsonContext.Default.LeaderMove,
-            WiberJsonContext.Default.LeaderAnswer,
-            cancellationToken).ConfigureAwait(false);
-        return answer.Leader;
+        try
+        {
+            LeaderAnswer answer = await ChangeAsync(
+                HttpMethod.Post,
+                "/v1/leader",
+                new LeaderMove { Node = node },
+                WiberJsonContext.Default.LeaderMove,
+                WiberJsonContext.Default.LeaderAnswer,
+                cancellationToken).ConfigureAwait(false);
+            return answer.Leader;
+        }
+        catch (WiberApiException error) when (node is not null && error.Code is WiberErrorCodes.OutcomeUnknown or WiberErrorCodes.NoLeader)
+        {
+            throw new WiberApiException(
+                WiberErrorCodes.NoLeader,
+                error.Status,
+                $"{node} did not become the leader in time; it must be running, have caught up, and reach a majority of the voters",
+                error);
+        }
     }
 
     private async Task<MemberList> ChangeMembersAsync(
