@@ -30,7 +30,7 @@ public sealed record MessageFilter
     /// <summary>Gets the header values to match.</summary>
     public IReadOnlyDictionary<string, string>? Headers { get; init; }
 
-    /// <summary>Gets the text that the payload must contain. The comparison ignores the case of A to Z.</summary>
+    /// <summary>Gets the text that the payload must contain. The comparison ignores case.</summary>
     public string? Text { get; init; }
 
     /// <summary>Gets the exclusive upper bound of the message timestamp.</summary>

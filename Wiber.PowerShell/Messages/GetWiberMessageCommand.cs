@@ -195,7 +195,7 @@ public abstract class MessageReadCommand : ClusterCommand
     [ValidateNotNullOrEmpty]
     public IDictionary? Headers { get; set; }
 
-    /// <summary>Gets only messages that contain this text. The comparison is case-insensitive for the letters A to Z.</summary>
+    /// <summary>Gets only messages that contain this text, ignoring case.</summary>
     [Parameter]
     [NoScriptBlock]
     [ArgumentCompleter(typeof(NoCompleter))]

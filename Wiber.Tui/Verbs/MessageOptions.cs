@@ -115,7 +115,7 @@ internal sealed class FilterOptions
 
     private readonly Option<string?> _id = Text("--id", "ID", "Only the message with this ID.");
     private readonly Option<string?> _text = Text(
-        "--text", "TEXT", "Only messages that contain this text. Case-insensitive for the letters A to Z.");
+        "--text", "TEXT", "Only messages that contain this text, ignoring case.");
 
     private readonly Option<Dictionary<string, string>?> _headers =
         HeaderOption.Create("Only messages with this header. Can be repeated.");

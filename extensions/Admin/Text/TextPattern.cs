@@ -1,15 +1,16 @@
 using System.Buffers;
+using System.Text;
 using System.Text.Json;
 
 namespace Wiber.Client.Text;
 
 /// <summary>
-/// Searches UTF-8 data for a string, ignoring the case of A to Z. It skips to candidate positions and never backtracks (Knuth,
+/// Searches UTF-8 data for a string, ignoring case. It skips to candidate positions and never backtracks (Knuth,
 /// Morris and Pratt, 1977), so it runs in linear time on any payload.
 /// </summary>
 internal sealed class TextPattern
 {
-    private readonly byte[] _folded;
+    private readonly int[] _folded;
     private readonly int[] _fallback;
     private readonly SearchValues<byte> _firstBytes;
 
@@ -18,14 +19,19 @@ internal sealed class TextPattern
     public TextPattern(ReadOnlySpan<byte> text)
     {
         ArgumentOutOfRangeException.ThrowIfZero(text.Length);
-        _folded = text.ToArray();
-        for (int position = 0; position < _folded.Length; position++)
+        List<int> folded = [];
+        for (int position = 0; position < text.Length;)
         {
-            _folded[position] = Fold(_folded[position]);
+            folded.Add(ReadFolded(text, ref position));
         }
 
+        _folded = [.. folded];
         _fallback = FindFallbacks(_folded);
-        _firstBytes = SearchValues.Create([_folded[0], Unfold(_folded[0])]);
+
+        // The two cases of another letter can differ in every byte, but neither is ASCII.
+        _firstBytes = SearchValues.Create(Ascii.IsValid(text[0])
+            ? [(byte)_folded[0], (byte)char.ToLowerInvariant((char)text[0])]
+            : Enumerable.Range(0x80, 0x80).Select(value => (byte)value).ToArray());
     }
 
     /// <summary>Determines whether the bytes contain the text, as it is or in a string of JSON with escapes such as <c>\u00fc</c>.</summary>
@@ -68,7 +74,7 @@ internal sealed class TextPattern
     private bool IsLiterallyIn(ReadOnlySpan<byte> bytes)
     {
         int matched = 0;
-        for (int position = 0; position < bytes.Length; position++)
+        for (int position = 0; position < bytes.Length;)
         {
             if (matched == 0)
             {
@@ -81,7 +87,7 @@ internal sealed class TextPattern
                 position += skipped;
             }
 
-            byte folded = Fold(bytes[position]);
+            int folded = ReadFolded(bytes, ref position);
             while (matched > 0 && folded != _folded[matched])
             {
                 matched = _fallback[matched - 1];
@@ -97,7 +103,7 @@ internal sealed class TextPattern
     }
 
     /// <summary>For each prefix, how much of its end is a beginning of the text again.</summary>
-    private static int[] FindFallbacks(byte[] text)
+    private static int[] FindFallbacks(int[] text)
     {
         var fallback = new int[text.Length];
         int matched = 0;
@@ -115,7 +121,15 @@ internal sealed class TextPattern
         return fallback;
     }
 
-    private static byte Fold(byte value) => value is >= (byte)'A' and <= (byte)'Z' ? (byte)(value | 0x20) : value;
+    /// <summary>Returns the next code point in upper case, or the negated byte if the data is not UTF-8 there.</summary>
+    private static int ReadFolded(ReadOnlySpan<byte> bytes, ref int position)
+    {
+        if (Rune.DecodeFromUtf8(bytes[position..], out Rune letter, out int length) != OperationStatus.Done)
+        {
+            return -bytes[position++];
+        }
 
-    private static byte Unfold(byte value) => value is >= (byte)'a' and <= (byte)'z' ? (byte)(value & ~0x20) : value;
+        position += length;
+        return Rune.ToUpperInvariant(letter).Value;
+    }
 }

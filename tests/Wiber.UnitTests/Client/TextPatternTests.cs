@@ -4,7 +4,7 @@ using Wiber.Client.Text;
 namespace Wiber.UnitTests.Client;
 
 /// <summary>
-/// Goal: a text is found wherever it is and nowhere else, without regard to the case of ASCII letters only. Method: random
+/// Goal: a text is found wherever it is and nowhere else, ignoring case. Method: random
 /// texts of few letters, so that beginnings repeat, compared with the framework's search; and single cases.
 /// </summary>
 public sealed class TextPatternTests
@@ -25,13 +25,16 @@ public sealed class TextPatternTests
     }
 
     [Theory]
-    [InlineData("Ä", "ä", false)]
+    [InlineData("HERR MÜLLER", "müller", true)]
+    [InlineData("ПРИВЕТ", "привет", true)]
+    [InlineData("\U00010400", "\U00010428", true)]
+    [InlineData("Ä", "a", false)]
     [InlineData("GRÖSSE ÄNDERN", "gr\u00d6sse", true)]
     [InlineData("[", "{", false)]
     [InlineData("@", "`", false)]
     [InlineData("", "a", false)]
     [InlineData("漢字 and Kanji", "字 AND k", true)]
-    public void Only_ASCII_letters_have_no_case(string text, string wanted, bool isThere) =>
+    public void Only_the_case_of_letters_is_ignored(string text, string wanted, bool isThere) =>
         Assert.Equal(isThere, new TextPattern(Encoding.UTF8.GetBytes(wanted)).IsIn(Encoding.UTF8.GetBytes(text)));
 
     [Theory]
@@ -52,5 +55,5 @@ public sealed class TextPatternTests
     public void An_empty_text_is_refused() => Assert.Throws<ArgumentOutOfRangeException>(() => new TextPattern([]));
 
     private static string Random(Random random, int chars) =>
-        string.Create(chars, random, static (span, source) => source.GetItems<char>("abAB", span));
+        string.Create(chars, random, static (span, source) => source.GetItems<char>("abAäÄσςΣ", span));
 }
