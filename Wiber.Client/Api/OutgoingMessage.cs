@@ -292,7 +292,11 @@ public sealed record PublishAnswer
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool PayloadDiffers { get; init; }
 
-    /// <summary>Gets the time at which the leader accepted the message, in UTC.</summary>
+    /// <summary>Gets a value indicating whether the message is a duplicate whose key has a later message in a compacted topic.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Superseded { get; init; }
+
+    /// <summary>Gets the time at which the leader accepted the message, in UTC. It is null for a duplicate of a removed message.</summary>
     public DateTimeOffset? Timestamp { get; init; }
 
     /// <summary>

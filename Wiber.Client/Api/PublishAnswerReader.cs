@@ -60,7 +60,7 @@ internal sealed class PublishAnswerReader
 
         (string? topic, int? partition, long? offset, string? id, bool isDuplicate) = (null, null, null, null, false);
         (DateTimeOffset? timestamp, DateTimeOffset? deliverAt) = (null, null);
-        (bool isCancelled, bool payloadDiffers, bool isNotQueued) = (false, false, false);
+        (bool isCancelled, bool payloadDiffers, bool isNotQueued, bool isSuperseded) = (false, false, false, false);
         while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
         {
             if (TryEnter(ref json, "topic"u8))
@@ -99,6 +99,10 @@ internal sealed class PublishAnswerReader
             {
                 payloadDiffers = json.GetBoolean();
             }
+            else if (TryEnter(ref json, "superseded"u8))
+            {
+                isSuperseded = json.GetBoolean();
+            }
             else if (TryEnter(ref json, "notQueued"u8))
             {
                 isNotQueued = json.GetBoolean();
@@ -119,6 +123,7 @@ internal sealed class PublishAnswerReader
             Cancelled = isCancelled,
             PayloadDiffers = payloadDiffers,
             NotQueued = isNotQueued,
+            Superseded = isSuperseded,
             Timestamp = timestamp,
             DeliverAt = deliverAt,
         };

@@ -116,7 +116,7 @@ internal static class PublishFrame
         int bytes = StoredHeaderBytes + id.Length;
         Span<byte> frame = target.GetSpan(bytes);
         WriteAnswerHeader(frame, bytes, number, status, 0);
-        frame[10] = place.IsCancelled ? (byte)1 : (byte)0;
+        frame[10] = place.IsSuperseded ? (byte)2 : Convert.ToByte(place.IsCancelled);
         frame[11] = place.PayloadDiffers ? (byte)1 : (byte)0;
         BinaryPrimitives.WriteInt32LittleEndian(frame[12..], place.Partition);
         BinaryPrimitives.WriteInt64LittleEndian(frame[16..], place.Offset ?? Unknown);
@@ -173,6 +173,7 @@ internal static class PublishFrame
             frame[28] == 1)
         {
             IsCancelled = frame[6] == 1,
+            IsSuperseded = frame[6] == 2,
             PayloadDiffers = frame[7] == 1,
         };
     }
@@ -245,6 +246,9 @@ internal readonly record struct PublishFramePlace(int Partition, long? Offset, l
 {
     /// <summary>Whether the existing message is a cancelled job.</summary>
     internal bool IsCancelled { get; init; }
+
+    /// <summary>Whether the key of the existing message has a later message. A queue's topic is never compacted.</summary>
+    internal bool IsSuperseded { get; init; }
 
     /// <summary>Whether the existing message has another payload.</summary>
     internal bool PayloadDiffers { get; init; }

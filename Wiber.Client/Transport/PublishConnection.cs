@@ -249,6 +249,7 @@ internal sealed class PublishConnection : IDisposable
                     Duplicate = place.IsDuplicate,
                     Cancelled = place.IsCancelled,
                     PayloadDiffers = place.PayloadDiffers,
+                    Superseded = place.IsSuperseded,
                     Timestamp = place.TimestampUs is { } us ? DateTimeOffset.UnixEpoch.AddMicroseconds(us) : null,
                 },
             };

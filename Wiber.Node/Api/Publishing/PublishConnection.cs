@@ -297,12 +297,13 @@ internal sealed class PublishConnection(
     private void AnswerDuplicate(PipelinedMessage message, ApplyOutcome outcome)
     {
         long? timestampUs = null;
-        bool payloadDiffers = false;
+        (bool payloadDiffers, bool isSuperseded) = (false, false);
         try
         {
             var originals = Originals.Of(broker, [outcome]);
             timestampUs = originals.FindTime(outcome, outcome[0]);
             payloadDiffers = originals.PayloadDiffers(0, 0);
+            isSuperseded = originals.IsSuperseded(0, 0);
         }
 #pragma warning disable CA1031 // It is stored whatever the log says of its time; what shows damage stops the node.
         catch (Exception exception)
@@ -311,14 +312,15 @@ internal sealed class PublishConnection(
             fatal.StopIfCorrupt(exception);
         }
 
-        AnswerStored(message, outcome, timestampUs, payloadDiffers);
+        AnswerStored(message, outcome, timestampUs, payloadDiffers, isSuperseded);
         output.Flush();
     }
 
-    private void AnswerStored(PipelinedMessage message, ApplyOutcome outcome, long? timestampUs, bool payloadDiffers = false)
+    private void AnswerStored(
+        PipelinedMessage message, ApplyOutcome outcome, long? timestampUs, bool payloadDiffers = false, bool isSuperseded = false)
     {
         bool isCancelled = broker.RepeatsCancelledJob(outcome, outcome[0]);
-        output.Add((message, outcome, timestampUs, isCancelled, payloadDiffers), static (target, told) =>
+        output.Add((message, outcome, timestampUs, isCancelled, payloadDiffers, isSuperseded), static (target, told) =>
         {
             MessageOutcome place = told.outcome[0];
             MessageBatchReader batch = told.outcome.OpenBatch();
@@ -331,6 +333,7 @@ internal sealed class PublishConnection(
                 {
                     IsCancelled = told.isCancelled,
                     PayloadDiffers = told.payloadDiffers,
+                    IsSuperseded = told.isSuperseded,
                 },
                 MessageId.Of(batch.Current, told.outcome.IdIndex, 0, stackalloc byte[MessageId.BytesMax]));
         });

@@ -306,6 +306,11 @@ internal static class PublishAnswer
                 json.WriteBoolean("payloadDiffers"u8, true);
             }
 
+            if (originals.IsSuperseded(place.Part, place.Position))
+            {
+                json.WriteBoolean("superseded"u8, true);
+            }
+
             if (notQueued.Contains(place))
             {
                 json.WriteBoolean("notQueued"u8, true);

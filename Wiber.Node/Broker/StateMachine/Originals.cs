@@ -21,6 +21,7 @@ internal sealed class Originals(MessageBroker broker)
 
     private readonly Dictionary<(string Topic, int Partition, long Offset), (long TimeUs, string Id)> _stored = [];
     private readonly Dictionary<(string Topic, int Partition, long Offset), DateTimeOffset> _dueTimes = [];
+    private readonly HashSet<(int Part, int Position)> _superseded = [];
     private Dictionary<(int Part, int Position), string?>? _different;
 
     /// <summary>Reads the originals of the messages that were not stored.</summary>
@@ -50,6 +51,9 @@ internal sealed class Originals(MessageBroker broker)
 
     /// <summary>Whether the original of a message has another payload, or is another child.</summary>
     public bool PayloadDiffers(int part, int position) => _different?.ContainsKey((part, position)) == true;
+
+    /// <summary>Whether the key of a duplicate in a compacted topic has a later message than its original.</summary>
+    public bool IsSuperseded(int part, int position) => _superseded.Contains((part, position));
 
     /// <summary>The id of a message whose payload differs, or null.</summary>
     public string? FindConflictingId(int part, int position) => _different?.GetValueOrDefault((part, position));
@@ -83,7 +87,8 @@ internal sealed class Originals(MessageBroker broker)
                 {
                     Id = batch.Current.Id.IsEmpty ? null : Encoding.UTF8.GetString(batch.Current.Id),
                     Type = areChildren ? JobTypeNames.Read(batch.Current) : null,
-                    Key = areChildren && batch.Current.Id.IsEmpty ? batch.Current.Key.ToArray() : null,
+                    Key = batch.Current.Key.ToArray(),
+                    ComparesKey = areChildren && batch.Current.Id.IsEmpty,
                     Headers = areChildren ? DescribeHeaders(batch.Current) : null,
                 });
             }
@@ -100,6 +105,13 @@ internal sealed class Originals(MessageBroker broker)
             foreach (Duplicate duplicate in partition.Where(DiffersFromRemoved))
             {
                 NoteDifferent(duplicate);
+            }
+
+            if (broker.FindConfig(partition.Key.Topic)?.Compaction is not null)
+            {
+                _superseded.UnionWith(partition
+                    .Where(each => broker.FindLatestOffset(each.Topic, each.Partition, each.Key) > each.Offset)
+                    .Select(each => each.InRequest));
             }
         }
     }
@@ -155,7 +167,7 @@ internal sealed class Originals(MessageBroker broker)
         string? originalHeaders = null;
         foreach (Duplicate duplicate in duplicates)
         {
-            if ((duplicate.Key is { } key && !original.Key.SequenceEqual(key))
+            if ((duplicate.ComparesKey && !original.Key.SequenceEqual(duplicate.Key))
                 || (duplicate.Headers is { } headers && headers != (originalHeaders ??= DescribeHeaders(original)))
                 || (duplicate.Type is { } type && JobTypeNames.Read(original)?.IsSameAs(type) == false))
             {
@@ -184,8 +196,10 @@ internal sealed class Originals(MessageBroker broker)
         /// <summary>The type of a child, or null.</summary>
         public JobTypeNames? Type { get; init; }
 
-        /// <summary>The key of a child that only its position identifies, or null.</summary>
-        public byte[]? Key { get; init; }
+        public required byte[] Key { get; init; }
+
+        /// <summary>Whether it is a child that only its position identifies.</summary>
+        public bool ComparesKey { get; init; }
 
         /// <summary>The user's headers of a child, or null.</summary>
         public string? Headers { get; init; }

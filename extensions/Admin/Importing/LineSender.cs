@@ -18,6 +18,7 @@ internal sealed class LineSender(
     Func<IReadOnlyList<PublishAnswer>, Task> acknowledged)
 {
     private readonly IdConflicts _conflicts = new();
+    private readonly DroppedCopies _copies = new();
     private PublishTally _tally;
 
     /// <summary>The number of messages that were acknowledged so far.</summary>
@@ -88,6 +89,11 @@ internal sealed class LineSender(
             throw new MessageImportException($"{problem} (all lines: {_tally.Breakdown})");
         }
 
+        if (_copies.Problem is { } dropped)
+        {
+            throw new MessageImportException($"{dropped}; to store a copy, remove the field \"id\" from its line");
+        }
+
         async ValueTask ReportOrStopReadingAsync(BatchResult<LineChunk> result)
         {
             try
@@ -136,6 +142,14 @@ internal sealed class LineSender(
         }
 
         _conflicts.Add(messages, answers);
+        for (int i = 0; answers is not PublishSummary && i < answers.Count; i++)
+        {
+            if (messages[i] is { IsCopy: true, KeepFirst: false, Id: not null } copy)
+            {
+                _copies.Add(answers[i], copy.Key ?? (object?)copy.KeyBytes?.ToArray());
+            }
+        }
+
         Joiner.NoteResponse(answers as PublishSummary, Stopwatch.GetElapsedTime(start));
         return answers;
     }
