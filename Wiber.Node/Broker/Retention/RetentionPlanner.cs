@@ -48,23 +48,27 @@ internal sealed class RetentionPlanner(TopicTable topics)
 
     /// <summary>The partitions of topics with <see cref="TopicConfig.DeletesFinished"/> that can be trimmed, and how far.</summary>
     /// <remarks>The default age applies to topics without retention limits; 0 keeps no finished messages.</remarks>
-    public PartitionBeginning[] PlanFinished(ConsumerGroups groups, Func<long, Timestamp> findExpired, long defaultAgeMs, KeyExpiry keys)
+    public PartitionBeginning[] PlanFinished(
+        ConsumerGroups groups, Func<long, Timestamp> findExpired, long defaultAgeMs, KeyExpiry keys, JobExpiry jobs)
     {
         TopicState[] selected = Array.FindAll(
             topics.ToArray(), topic => topic.Config.DeletesFinished && topic.Partitions.Any(each => each.Bounds.FirstOffset < each.StableOffset));
         Dictionary<int, long[]> finished = groups.FindFinished(selected);
         Dictionary<int, long[]> scanned = groups.FindScanned(selected);
-        HashSet<string> declared = [.. groups.Jobs.ListDeclared().Select(each => each.Topic)];
+        ILookup<string, string> queues = groups.Jobs.ListDeclared().ToLookup(each => each.Topic, each => each.Queue);
         return
         [
             .. from topic in selected
                let config = topic.Config.HasRetention ? topic.Config : (topic.Config with { RetentionMs = defaultAgeMs })
                from partition in topic.Partitions.Take(finished[topic.Number].Length)
-               let retained = config.HasRetention
-                   ? FindRetained(partition, config, findExpired, keys, isQueue: declared.Contains(topic.Name))
+               let done = Math.Min(finished[topic.Number][partition.Partition], partition.StableOffset)
+               let read = scanned[topic.Number].ElementAtOrDefault(partition.Partition)
+               let old = config.HasRetention
+                   ? FindRetained(partition, config, findExpired, keys, isQueue: queues.Contains(topic.Name))
                    : long.MaxValue
-               let first = Math.Min(Math.Min(finished[topic.Number][partition.Partition], retained), partition.StableOffset)
-               let front = Math.Min(scanned[topic.Number].ElementAtOrDefault(partition.Partition), retained)
+               let retained = jobs.FindRetained(partition, topic.Config, queues[topic.Name], Math.Min(old, Math.Max(done, read)))
+               let first = Math.Min(done, retained)
+               let front = Math.Min(read, retained)
                where first > partition.Bounds.FirstOffset || partition.CanAdvanceFront(front)
                select new PartitionBeginning(topic.Number, partition.Partition, Math.Max(first, front)),
         ];

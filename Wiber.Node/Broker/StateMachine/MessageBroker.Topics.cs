@@ -21,7 +21,8 @@ internal sealed partial class MessageBroker
 
     /// <inheritdoc cref="RetentionPlanner.PlanFinished"/>
     public PartitionBeginning[] PlanFinished(Func<long, Timestamp> findExpired, long defaultAgeMs) =>
-        new RetentionPlanner(_state.Topics).PlanFinished(Groups, findExpired, defaultAgeMs, _keyExpiry);
+        new RetentionPlanner(_state.Topics).PlanFinished(
+            Groups, findExpired, defaultAgeMs, _keyExpiry, new JobExpiry(_state.Topics, Jobs, _keyExpiry, findExpired, FindLatestOffset));
 
     /// <summary><see cref="ConsumerGroups.FindHolds"/> for those of the topics that delete finished messages.</summary>
     public Dictionary<int, TopicHold> FindHolds(IEnumerable<TopicDescription> topics, Func<string, bool> isVisible) => Groups.FindHolds(

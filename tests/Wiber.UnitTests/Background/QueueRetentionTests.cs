@@ -72,6 +72,32 @@ public sealed class QueueRetentionTests(ITestOutputHelper output) : IAsyncLifeti
         await RetryDeadJobAsync(client);
     }
 
+    [Theory]
+    [InlineData(5, false)]
+    [InlineData(14, false)]
+    [InlineData(5, true)]
+    [InlineData(14, true)]
+    public async Task A_job_that_ran_late_is_kept_for_the_retention_after_its_end(int daysLate, bool isDelayed)
+    {
+        using WiberClient client = await StartWithDeadJobAsync(logRetentionMs: 0);
+        await client.CreateQueueAsync("late");
+        await client.CreateQueueAsync("early");
+        OutgoingMessage job = OutgoingMessage.Text("mail") with { Id = "reminder" };
+        IReadOnlyList<JobHandle> started = await client.StartJobsAsync("late", [job with { Delay = isDelayed ? TimeSpan.FromDays(daysLate) : null }]);
+        _clock.Run(_node, TimeSpan.FromDays(daysLate - 3));
+        await RunAsync(client, "early", [job]);
+        _clock.Run(_node, TimeSpan.FromDays(3));
+        await WorkAsync(client, "late", [started[0].ToRange()]);
+
+        // The expiry of the earlier job shows that retention has run.
+        _clock.Run(_node, TimeSpan.FromDays(5));
+        await WaitAsync(() => Count("early") == 0);
+
+        Assert.True((await client.StartJobsAsync("late", [job]))[0].Published.Duplicate);
+        _clock.Run(_node, TimeSpan.FromDays(3));
+        await WaitAsync(() => Count("late") == 0);
+    }
+
     private static OutgoingMessage[] CreateJobs() =>
         [.. Enumerable.Range(0, JobsPerDay).Select(_ => OutgoingMessage.Binary(RandomNumberGenerator.GetBytes(4_000)))];
 
