@@ -95,7 +95,7 @@ public static class Shown
     /// <summary>A time of day where the user is; nothing for none.</summary>
     public static string Time(object? value, string format) =>
         InstantTransformationAttribute.TryRead(Argument.Unwrap(value), default, out DateTimeOffset time)
-            ? Instant.Format(time.ToLocalTime(), format, TimeZoneInfo.Local)
+            ? time.ToLocalTime().ToString(format, CultureInfo.InvariantCulture)
             : "";
 
     /// <summary>A size with its unit; empty if it is unknown.</summary>

@@ -28,7 +28,7 @@ internal static class TopicArguments
         }
     }
 
-    private static WiberApiException Reject(string detail) => new("invalid_argument", 400, detail);
+    private static WiberApiException Reject(string detail) => new(WiberErrorCodes.InvalidArgument, 400, detail);
 
     private static async Task<TopicDescription?> FindAsync(WiberClient client, string topic, CancellationToken cancellationToken)
     {
