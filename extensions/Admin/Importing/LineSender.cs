@@ -144,7 +144,7 @@ internal sealed class LineSender(
         _conflicts.Add(messages, answers);
         for (int i = 0; answers is not PublishSummary && i < answers.Count; i++)
         {
-            if (messages[i] is { IsCopy: true, KeepFirst: false, Id: not null } copy)
+            if ((answers[i].Duplicate || _copies.HasSuperseded) && messages[i] is { IsCopy: true, KeepFirst: false, Id: not null } copy)
             {
                 _copies.Add(answers[i], copy.Key ?? (object?)copy.KeyBytes?.ToArray());
             }

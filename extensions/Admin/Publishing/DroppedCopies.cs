@@ -13,6 +13,9 @@ internal sealed class DroppedCopies
     private string? _firstDeletedId;
     private long _deletedCount;
 
+    /// <summary>Whether a copy that is stored can still replace an earlier one.</summary>
+    public bool HasSuperseded => _superseded.Count > 0;
+
     /// <summary>The error about these copies, or null.</summary>
     public string? Problem
     {
