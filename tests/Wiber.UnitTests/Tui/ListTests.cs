@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Testing;
 using Wiber.Tui.CommandLine;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;

@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
+using Wiber.Testing;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Verbs;
 
@@ -90,6 +91,7 @@ public sealed partial class PrintedValueTests : IDisposable
         var schedule = new Schedule(JsonSerializer.SerializeToElement(new
         {
             name = "s", cron = "* * * * *", timeZone = scheduleZone, topic = "q", missed = "once", paused = false, nextRun = time, lastRun = time,
+            error = (string?)null,
             recentRuns = new[] { JsonSerializer.SerializeToElement(run, WiberJsonContext.Default.ScheduleRun) },
         }));
         return

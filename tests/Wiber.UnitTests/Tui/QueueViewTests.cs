@@ -179,7 +179,7 @@ public sealed class QueueViewTests(SingleNode node) : IClassFixture<SingleNode>,
         string zone = OperatingSystem.IsWindows() ? "Tokyo Standard Time" : "Asia/Tokyo";
         await _client.CreateScheduleAsync("tokyo", "0 11 29 2 *", "zoned", "a", new ScheduleOptions { TimeZone = zone });
 
-        Assert.Matches(@"-02-29 11:00\s", (await ShowAsync("schedule")).Output);
+        Assert.Matches(@"-02-29 11:00(\+09:00)?\s", (await ShowAsync("schedule")).Output);
         Assert.Contains("-02-29 02:00:00Z", (await PipeAsync("schedule")).Output, StringComparison.Ordinal);
     }
 
