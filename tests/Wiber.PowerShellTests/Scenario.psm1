@@ -143,7 +143,7 @@ function Assert-Output {
     $kinds = [ordered]@{
         weekday  = '\b(Mon|Tue|Wed|Thu|Fri|Sat|Sun)\b'
         date     = '\b(\d{4}-)?\d\d-\d\d(?=[ T]\d\d:)'
-        time     = '\d\d:\d\d(:\d\d(\.\d+)?)?'
+        time     = '\d\d:\d\d(:\d\d(\.\d+Z?)?)?'
         duration = '\b\d+(\.\d )?(ms|s|m)( \d+s)?\b'
         size     = '\b\d[\d.,]* (B|[KMG]iB|bytes)\b'
         version  = '(?<![\d.])\d{1,2}(\.\d+){2,3}(?![\d.])'
