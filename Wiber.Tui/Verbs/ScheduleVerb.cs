@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
@@ -86,7 +85,7 @@ internal static class ScheduleVerb
         var text = new Argument<string?>("TEXT") { Description = "The payload. Default: empty.", Arity = ArgumentArity.ZeroOrOne };
         var zone = new Option<string?>("--time-zone", "-z")
         {
-            Description = "The IANA or Windows name of the time zone. Default: local for a queue, and otherwise UTC.",
+            Description = "The IANA or Windows name of the time zone. Default: the local one.",
             HelpName = "ZONE",
         };
         var missed = new Option<string?>("--missed")
@@ -125,7 +124,7 @@ internal static class ScheduleVerb
             bool isForQueue = given.GetValue(isQueue) || await client.IsQueueTopicAsync(target, context.CancellationToken);
             var options = new ScheduleOptions
             {
-                TimeZone = given.GetValue(zone) ?? (isForQueue ? TimeZoneInfo.Local.Id : null),
+                TimeZone = given.GetValue(zone) ?? TimeZoneInfo.Local.Id,
                 Missed = Enum.Parse<MissedRuns>(given.GetValue(missed) ?? "once", ignoreCase: true),
                 OwnSkipIfUnfinished = given.GetResult(skip) is { Implicit: false } ? given.GetValue(skip) : null,
                 IsForQueue = isForQueue,
@@ -227,7 +226,7 @@ internal static class ScheduleVerb
         context.Print(context.IsJson ? [schedule.Json.GetRawText()] : SchedulesText.ToTable([schedule], context.Palette));
         if (!context.IsJson && schedule.NextRuns is [_, ..] runs)
         {
-            string times = string.Join(", ", runs.Select(run => run.ToString("ddd yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)));
+            string times = string.Join(", ", runs.Select(run => Instant.Format(run, "ddd yyyy-MM-dd HH:mm:ss", TimeZoneInfo.Local)));
             context.Print(context.Palette.Wrap([$"next runs in {schedule.TimeZone}: {times}"]));
         }
 

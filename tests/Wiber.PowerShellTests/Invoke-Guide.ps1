@@ -14,7 +14,7 @@ $pages = @{
     console         = @{ Nodes = 3; Setup = { Add-DeadJob orders audit; Set-Program render 'echo "rendered $(cat $WIBER_MESSAGE_PAYLOAD_FILE)"' } }
     delays          = @{ Setup = { Add-Csv } }
     'disk-space'    = @{ Fill = @{ NAME = 'orders'; NODE = 'n1' }; Setup = { 1..1000 | Send-WiberMessage orders } }
-    gateway         = @{ Fill = @{ NAME = 'localhost' } }
+    gateway         = @{ Fill = @{ NAME = 'localhost' }; Setup = { Enable-Token } }
     groups          = @{ Setup = { New-WiberTopic orders -Partitions 4; Add-DeadJob orders audit } }
     growing         = @{ Blocks = 'RecoveryGuideTests'; Nodes = 3 }
     http            = @{ Blocks = 'DocumentedCurlTests' }
@@ -225,7 +225,7 @@ function Add-DeadJob([string] $Topic, [string] $Queue, [string] $Id = (New-Guid)
 function Reset-Render {
     Get-WiberHandler | Unregister-WiberHandler
     Wait-NoMember
-    Get-WiberQueue | Remove-WiberQueue
+    Get-WiberConsumerGroup | Remove-WiberConsumerGroup
     Get-WiberTopic render* | Remove-WiberTopic
     $null = New-WiberQueue render -Attempts 2 -Pause 100ms
     'intro', 'outro' | ForEach-Object { $null = Start-WiberJob render "$_.mp4" -Id $_ }

@@ -143,7 +143,7 @@ function Assert-Output {
     $kinds = [ordered]@{
         weekday  = '\b(Mon|Tue|Wed|Thu|Fri|Sat|Sun)\b'
         date     = '\b(\d{4}-)?\d\d-\d\d(?=[ T]\d\d:)'
-        time     = '\d\d:\d\d(:\d\d(\.\d+)?)?'
+        time     = '\d\d:\d\d(:\d\d(\.\d+Z?)?)?'
         duration = '\b\d+(\.\d )?(ms|s|m)( \d+s)?\b'
         size     = '\b\d[\d.,]* (B|[KMG]iB|bytes)\b'
         version  = '(?<![\d.])\d{1,2}(\.\d+){2,3}(?![\d.])'
@@ -201,7 +201,8 @@ function Start-Pipeline {
 function New-PlainQueue {
     param([string[]] $Name, [string] $Topic)
     foreach ($queue in $Name) {
-        $null = New-WiberQueue $queue -Topic ($Topic ? $Topic : $queue) -RunExisting -Attempts 0 -Pause 1s -LongestPause 1m -TimeLimit 0 `
+        $existing = $Topic -and -not (Get-WiberTopic $Topic -ErrorAction Ignore) ? @{} : @{ RunExisting = $true }
+        $null = New-WiberQueue $queue -Topic ($Topic ? $Topic : $queue) @existing -Attempts 0 -Pause 1s -LongestPause 1m -TimeLimit 0 `
             -KeepOutput:$false -WhatIf:$false -ErrorAction Stop -WarningAction Ignore @args
     }
 }
