@@ -106,6 +106,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
 
     private readonly Dictionary<(string Cluster, string Topic), bool> _isWanted = [];
     private readonly DroppedDuplicates _dropped = new();
+    private readonly DroppedCopies _copies = new();
     private SendLanes? _lanes;
     private MessageArguments _given = MessageArguments.None;
     private MessageTemplate? _template;
@@ -293,6 +294,12 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         {
             Tell(new CommandException(JobCancelled, problem), JobCancelled, Topic);
         }
+
+        if (_copies.Problem is { } dropped)
+        {
+            var failure = new Failure("IdConflict", ErrorCategory.ResourceExists, "Give each copy a new -Id, or add -KeepFirst.");
+            Tell(new CommandException(failure, dropped), failure, Topic);
+        }
     }
 
     internal override void DisposeConnections()
@@ -479,12 +486,27 @@ public sealed class SendWiberMessageCommand : ClusterCommand
 
             PublishAnswer answer = outcome.Answer!;
             _dropped.Add(answer);
+            if (!KeepFirst && (answer.Duplicate || _copies.HasSuperseded))
+            {
+                NoteCopy(answer, ((PipedInput)outcome.Input!).Value);
+            }
+
             if (PassThru)
             {
                 WriteObject(answer.DeliverAt is null
                     ? new WiberSendResult(answer, lane.Cluster)
                     : new WiberDelayedResult(answer, lane.Cluster));
             }
+        }
+    }
+
+    private void NoteCopy(PublishAnswer result, object? input)
+    {
+        // A group redelivers its messages, so their duplicates are retries.
+        if (Argument.Base(input) is not WiberGroupMessage && _template!.ReadRow(input) is { HasPayload: true } row
+            && row[nameof(Message.Offset)] is not null)
+        {
+            _copies.Add(result, Argument.Base(row[nameof(Message.Key)]));
         }
     }
 

@@ -21,3 +21,24 @@ Describe 'The ID of a deleted message' {
         { Send-WiberMessage sorted @{ a = 2 } -Id a -ErrorAction Stop } | Should -Throw -ErrorId 'IdConflict,*'
     }
 }
+
+Describe 'A copy whose ID the topic remembers' {
+    It 'fails if its original was deleted, and is silent otherwise' {
+        1..3 | Send-WiberMessage invoices -Id { "invoice-$_" }
+        $export = Get-WiberMessage invoices | ConvertTo-Csv
+        $export | ConvertFrom-Csv | Send-WiberMessage -ErrorAction Stop
+        Remove-WiberMessage invoices 1 -Confirm:$false
+
+        { $export | ConvertFrom-Csv | Send-WiberMessage -ErrorAction Stop } | Should -Throw -ErrorId 'IdConflict,*' '*"invoice-2"*'
+        $export | ConvertFrom-Csv | Send-WiberMessage -KeepFirst -ErrorAction Stop
+    }
+
+    It 'fails if it is the last of its key, and its original was superseded' {
+        $null = New-WiberTopic settings -Compact
+        'live', 'maintenance' | Send-WiberMessage settings -Key mode -Id { $_ }
+        $history = Get-WiberMessage settings
+
+        $history | Send-WiberMessage settings -ErrorAction Stop
+        { $history[0] | Send-WiberMessage settings -ErrorAction Stop } | Should -Throw -ErrorId 'IdConflict,*' '*"live"*'
+    }
+}
