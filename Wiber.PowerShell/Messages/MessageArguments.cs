@@ -109,6 +109,10 @@ internal sealed class MessageArguments
         IDictionary table => table.Keys.OfType<string>().Contains(name, StringComparer.OrdinalIgnoreCase),
         null or ValueType or IEnumerable => false,
         WiberMessage message when Argument.Base(message.Payload) is JsonPayload && HasProperty(message.Payload, name) => true,
+
+        // People type blanks around the names in the header of a table.
+        PSCustomObject when PropertyLister.FindOwn(PSObject.AsPSObject(input)) is { } columns
+            && Array.Exists(columns, column => column.Name.AsSpan().Trim().Equals(name, StringComparison.OrdinalIgnoreCase)) => true,
         _ => PSObject.AsPSObject(input).Properties[name] is not null,
     };
 

@@ -86,8 +86,7 @@ internal static class MessageEdits
     public static bool HasSameParts(OutgoingMessage copy, Message stored)
     {
         IReadOnlyList<MessageHeader> original = stored.GetHeaders();
-        IReadOnlyList<MessageHeader> headers =
-            copy.HeaderList ?? [.. copy.Headers?.Select(each => new MessageHeader(each.Key, each.Value)) ?? []];
+        IReadOnlyList<MessageHeader> headers = [.. TypesHeader.ListHeaders(copy)];
         return copy is { Delay: null, DeliverAt: null }
             && (copy.Key, copy.Sender, copy.Recipient, copy.ContentType, copy.Timestamp)
                 == (stored.Key, stored.Sender, stored.Recipient, stored.ContentType, stored.ClientTimestamp)

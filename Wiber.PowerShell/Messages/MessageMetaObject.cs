@@ -35,7 +35,8 @@ internal sealed class MessageMetaObject(Expression parameter, WiberMessage messa
         IDictionary table => table.Contains(name),
 
         // PowerShell gives every object these two, so that one result can be counted like a list.
-        InvalidJson invalid when name.ToUpperInvariant() is not ("COUNT" or "LENGTH") => throw new MethodException(invalid.Rejection),
+        InvalidJson invalid when name.ToUpperInvariant() is not ("COUNT" or "LENGTH") =>
+            throw new MethodException($"{message.Topic}[{message.Partition}]@{message.Offset}: {invalid.Rejection}"),
         _ => false,
     };
 

@@ -104,7 +104,11 @@ internal sealed class MessageRow
 
     /// <summary>Whether it is a row whose cells have at most white space. An object that has only nulls is not a row of text.</summary>
     public bool HasOnlyBlankCells => Properties is not null
-        && Array.TrueForAll(Properties, cell => Argument.Base(cell.Value) is var value && (value is null || (value is string text && text.AsSpan().IsWhiteSpace())))
+        && Array.TrueForAll(Properties, cell => Argument.Base(cell.Value) switch
+        {
+            string text => string.IsNullOrWhiteSpace(text),
+            var other => other is null,
+        })
         && Array.Exists(Properties, cell => cell.Value is not null);
 
     /// <summary>The name of a single column of text that was not chosen with Select-Object, otherwise null.</summary>

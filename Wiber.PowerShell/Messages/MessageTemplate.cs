@@ -38,7 +38,8 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
     public MessageRow? ReadRow(object? input) => MessageRow.Of(input, payloads.Lister);
 
     /// <summary>Whether it is an empty row of a table, as a spreadsheet saves for formatted cells.</summary>
-    public bool IsEmpty(MessageRow? row) => row is not null && (row.HasPayload ? row.IsEmptyLine : IsPiped && row.HasOnlyBlankCells);
+    public bool IsEmpty(MessageRow? row) =>
+        row is not null && (row.HasPayload ? row.IsEmptyLine : IsPiped && row.Properties?.Length > 1 && row.HasOnlyBlankCells);
 
     /// <summary>
     /// Makes a message: of a message a copy, of an object with a property Payload what its properties say, else of a payload.
@@ -61,9 +62,11 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
         bool isReplaced = given.TryGet(PayloadParameter, out object? payload);
         if (!isReplaced && row is { HasPayload: true } && row.FindRest(topic).ToArray() is { Length: > 0 } rest)
         {
+            string remedy = Argument.Base(input) is WiberMessage
+                ? "add it to the payload instead: ForEach-Object { $_.Payload | Add-Member NAME VALUE -Force; $_ }"
+                : "use -Payload { $_ } to send the whole object, or -Payload { $_.Payload } to send only that property";
             throw CommandException.InvalidArgument(
-                $"the object has a Payload property, so {string.Join(", ", rest)} would not be sent; use -Payload {{ $_ }} to send the whole "
-                + "object, or -Payload { $_.Payload } to send only that property",
+                $"the object has a Payload property, so {string.Join(", ", rest)} would not be sent; {remedy}",
                 "An object with a Payload property describes a message, and can have only the fields of one.",
                 input);
         }
@@ -87,7 +90,11 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
 
         Message? stored = (Argument.Base(input) as WiberMessage)?.Stored;
         parts = stored is not null && parts.Timestamp == stored.ClientTimestamp ? parts with { Clock = stored.GetClock() } : parts;
-        OutgoingMessage untyped = original is not null || (isReplaced && row?.HasPayload is true) ? TypesHeader.Set(parts, null) : parts;
+
+        // The types in the headers of another message describe that message's payload.
+        bool hasOtherTypes = original is not null || (isReplaced && row?.HasPayload is true)
+            || (given.TryGet(nameof(Message.Headers), out object? headers) && Argument.Base(headers) is HeaderTable or HeaderCollection);
+        OutgoingMessage untyped = hasOtherTypes ? TypesHeader.Set(parts, null) : parts;
         bool keepsType = given.TryGet(nameof(Message.ContentType), out _);
         if (isReplaced || (stored is not null && !hasSamePayload))
         {
@@ -112,7 +119,7 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
         if (row?.HasPayload is not true)
         {
             RequireColumns(row, input);
-            return RequireDecoded(WithPayload(parts, input, row), input, "use -Payload { $_ }");
+            return RequireDecoded(WithPayload(untyped, input, row), input, "use -Payload { $_ }");
         }
 
         if (row[ConditionArgument.Parameter] is not null && !given.TryGet(ConditionArgument.Parameter, out _))
@@ -146,12 +153,13 @@ internal sealed class MessageTemplate(PayloadWriter payloads)
     }
 
     /// <summary>A copy with another content type must fit that type.</summary>
-    private static OutgoingMessage Copy(OutgoingMessage parts, Message stored) => TypesHeader.Set(parts, TypesHeader.Find(parts) ?? stored.FindHeader(PayloadTypes.Header)) with
-    {
-        Payload = stored.IsPayloadNull ? default : stored.GetBytes(),
-        IsPayloadNull = stored.IsPayloadNull,
-        IsCopy = parts.ContentType is null || parts.ContentType == stored.ContentType,
-    };
+    private static OutgoingMessage Copy(OutgoingMessage parts, Message stored) =>
+        TypesHeader.Set(parts, TypesHeader.Find(parts) ?? stored.FindHeader(PayloadTypes.Header)) with
+        {
+            Payload = stored.IsPayloadNull ? default : stored.GetBytes(),
+            IsPayloadNull = stored.IsPayloadNull,
+            IsCopy = parts.ContentType is null || parts.ContentType == stored.ContentType,
+        };
 
     /// <summary>An export has the value of a JSON string, Boolean or null instead of its JSON. Preview begins with the JSON.</summary>
     private static object ReadJsonCell(MessageRow row) => (Argument.Base(row.Payload), Argument.Base(row[nameof(WiberMessage.Preview)])) switch

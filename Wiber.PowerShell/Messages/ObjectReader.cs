@@ -5,6 +5,7 @@ using System.Numerics;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Wiber.Client.Messages;
+using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Messages;
 
@@ -53,8 +54,7 @@ internal static class ObjectReader
             nameof(Version) when Version.TryParse(text, out Version? version) => version,
             nameof(Uri) when Uri.TryCreate(text, UriKind.RelativeOrAbsolute, out _) => new SentUri(text),
             nameof(Double) when double.TryParse(text, culture, out double number) => SentText.Attach(number, text),
-            TypesHeader.Number when int.TryParse(text, NumberStyles.AllowLeadingSign, culture, out int number) => number,
-            TypesHeader.Number when double.TryParse(text, NumberStyles.Float, culture, out _) => SentText.Attach(ReadNumber(text), text),
+            TypesHeader.Number => ReadNumberText(text) ?? text,
             _ => text,
         };
     }
@@ -122,10 +122,29 @@ internal static class ObjectReader
         PSObject read = isPayload ? new PSObject(new JsonPayload()) : new PSObject();
         foreach ((string name, object? value) in members)
         {
-            read.Properties.Add(DateProperty.IsDate(value) ? new DateProperty(name, value) : new PSNoteProperty(name, value), preValidated: true);
+            read.Properties.Add(new PSNoteProperty(name, value), preValidated: true);
         }
 
         return isPayload ? read : JsonText.Attach(read);
+    }
+
+    /// <summary>Returns null unless the text is a number as the module writes it, because an edit can have changed it to 007.</summary>
+    private static object? ReadNumberText(string text)
+    {
+        CultureInfo culture = CultureInfo.InvariantCulture;
+        if (!double.TryParse(text, NumberStyles.Float, culture, out _))
+        {
+            return null;
+        }
+
+        object number = int.TryParse(text, NumberStyles.AllowLeadingSign, culture, out int small) ? small : ReadNumber(text);
+        if (Convert.ToString(Argument.Base(number), culture) != text)
+        {
+            return null;
+        }
+
+        // An export would have the decimal separator of its culture.
+        return number is decimal ? SentText.Attach(number, text) : number;
     }
 
     /// <summary>Returns the first type that holds the number. If none does, the nearest double keeps the digits as its text.</summary>

@@ -77,10 +77,14 @@ internal sealed record ObjectShape(ShapeKind Kind, string? Problem = null)
             return Reject(type, $"has both items and the property {member.Name}");
         }
 
-        bool isMap = type.IsAssignableTo(typeof(IDictionary)) || type.GetInterfaces().Any(each => each.IsGenericType
-            && (each.GetGenericTypeDefinition() == typeof(IDictionary<,>) || each.GetGenericTypeDefinition() == typeof(IReadOnlyDictionary<,>)));
+        // The groups of a match are both, and enumerate their values.
+        bool isMap = type.IsAssignableTo(typeof(IDictionary)) || type.IsAssignableTo(typeof(StringDictionary))
+            || (type.GetInterfaces().Any(IsGenericMap) && !type.IsAssignableTo(typeof(IList)));
         return new(isMap ? ShapeKind.Map : ShapeKind.List);
     }
+
+    private static bool IsGenericMap(Type type) => type.IsGenericType
+        && (type.GetGenericTypeDefinition() == typeof(IDictionary<,>) || type.GetGenericTypeDefinition() == typeof(IReadOnlyDictionary<,>));
 
     /// <summary>Whether a member of a collection can have data that its items lack, like the key of a grouping.</summary>
     private static bool HoldsData(MemberInfo member)
@@ -89,7 +93,8 @@ internal sealed record ObjectShape(ShapeKind Kind, string? Problem = null)
         bool isValue = member is FieldInfo { Name: not ['<', ..] } || (member is PropertyInfo property && property.GetIndexParameters() is []);
         string owner = member.DeclaringType!.Namespace ?? "";
         bool isOfRuntime = owner == "System" || owner.StartsWith("System.Collections", StringComparison.Ordinal);
-        return isValue && !isOfRuntime && !CollectionMembers.Contains(member.Name);
+        bool describesItems = CollectionMembers.Contains(member.Name) && member is PropertyInfo { SetMethod: null or { IsPublic: false } };
+        return isValue && !isOfRuntime && !describesItems;
     }
 
     private static ObjectShape Reject(Type type, string reason) => new(ShapeKind.Unknown, $"is a {type.Name}, which {reason}; {SelectRemedy}");

@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Collections;
 using System.Data;
+using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Management.Automation;
 using System.Text;
@@ -18,7 +20,7 @@ namespace Wiber.PowerShell.Messages;
 /// and types whose <see cref="ObjectShape"/> is known, and rejects everything else. Not thread-safe.
 /// </summary>
 /// <param name="depthMax">How many levels the value may have.</param>
-[System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "The JSON writer holds only the buffer.")]
+[SuppressMessage("Design", "CA1001", Justification = "The JSON writer holds only the buffer.")]
 internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
 {
     /// <summary>The default limit of a payload. Readers accept 64 levels, including those around the payload.</summary>
@@ -80,7 +82,7 @@ internal sealed class ObjectWriter(int depthMax = PayloadForm.JsonDepthMax)
         }
 
         Scalars.RequireNoSecret(plain);
-        if (IsInFile && plain is not (PSObject or IEnumerable))
+        if (IsInFile && plain is FileSystemInfo or PSDriveInfo or ProviderInfo or FileVersionInfo)
         {
             // A file's folder, drive and provider lead to the whole file system, and their names identify them.
             _json.WriteStringValue(WholeText.Require(LanguagePrimitives.ConvertTo<string>(value), "text"));

@@ -39,7 +39,8 @@ internal static class PayloadReader
         try
         {
             using JsonDocument document = Utf8.IsValid(payload.Span) ? JsonDocument.Parse(payload) : throw new JsonException("it is not UTF-8");
-            return JsonText.AttachSource(ObjectReader.Read(document.RootElement, types, isPayload: true), message);
+            object? value = ObjectReader.Read(document.RootElement, types, isPayload: true);
+            return value is InvalidJson && !mustBeJson ? message.GetText() : JsonText.AttachSource(value, message);
         }
         catch (JsonException error)
         {

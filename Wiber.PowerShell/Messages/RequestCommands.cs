@@ -46,7 +46,7 @@ public sealed class InvokeWiberRequestCommand : AnswerCommand
     [AllowEmptyCollection]
     public object? InputObject { get; set; }
 
-    /// <summary>Parses a text reply as JSON, even if its sender did not declare a JSON content type.</summary>
+    /// <summary>Parses any text reply as JSON. Default: declared JSON, and objects and arrays without a content type.</summary>
     [Parameter]
     public SwitchParameter AsJson { get; set; }
 

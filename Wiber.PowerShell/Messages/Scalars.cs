@@ -4,8 +4,10 @@ using System.Management.Automation.Internal;
 using System.Management.Automation.Language;
 using System.Net;
 using System.Net.Mail;
+using System.Net.NetworkInformation;
 using System.Numerics;
 using System.Security;
+using System.Security.Principal;
 using System.Text;
 using System.Text.RegularExpressions;
 using System.Xml;
@@ -47,8 +49,9 @@ internal static class Scalars
         XNode xml => xml.ToString(SaveOptions.DisableFormatting),
         char or TimeSpan or Guid or Uri or Version or Enum or Type or ScriptBlock or StringBuilder or Regex or Capture or CultureInfo
             or IPAddress or EndPoint or MailAddress or PathInfo or Exception or ErrorRecord or InformationalRecord or InformationRecord
-            or InvalidJson => plain.ToString(),
-        _ when plain.GetType().FullName == "Microsoft.PowerShell.Commands.MatchInfo" => plain.ToString(),
+            or PhysicalAddress or IdentityReference or InvalidJson => plain.ToString(),
+        _ when plain.GetType().FullName is "Microsoft.PowerShell.Commands.MatchInfo" or "System.Management.Automation.SemanticVersion" =>
+            plain.ToString(),
         _ => null,
     };
 
@@ -72,6 +75,7 @@ internal static class Scalars
         {
             null or DBNull => "",
             string text => text,
+            _ when value is PSObject && SentText.Find(value) is { } sent => sent,
 
             // The text of a key or an ID must not change, because it selects a partition and identifies duplicates.
             DateOnly day => day.ToString(Invariant),

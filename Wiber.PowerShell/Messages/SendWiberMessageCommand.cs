@@ -397,8 +397,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     }
 
     /// <summary>The parameter allows an empty string, so that an empty row of a table can be skipped.</summary>
-    private static CommandException NoTopic() => new(
-        new Failure("InvalidArgument", ErrorCategory.InvalidArgument, "Specify a topic.", EndsPipeline: true), "-Topic is null or empty");
+    private static CommandException NoTopic() => CommandException.InvalidArgument("-Topic is null or empty", "Specify a topic.");
 
     private SendLane FindLane(int? partition)
     {

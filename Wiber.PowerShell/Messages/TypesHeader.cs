@@ -33,6 +33,9 @@ internal static class TypesHeader
         }
     }
 
+    public static bool HasDates(Message message) =>
+        message.FindHeader(PayloadTypes.Header)?.Contains("\"Date", StringComparison.Ordinal) is true;
+
     public static string? Find(OutgoingMessage message) => ListHeaders(message).LastOrDefault(IsTypes).FindText();
 
     /// <summary>Replaces or, for null, removes the header. It comes first, because a dead letter's own headers must stay last.</summary>
@@ -106,7 +109,7 @@ internal static class TypesHeader
 
     private static bool IsTypes(MessageHeader header) => header.Name == PayloadTypes.Header;
 
-    private static IEnumerable<MessageHeader> ListHeaders(OutgoingMessage message) =>
+    public static IEnumerable<MessageHeader> ListHeaders(OutgoingMessage message) =>
         message.HeaderList ?? message.Headers?.Select(header => new MessageHeader(header.Key, header.Value)) ?? [];
 
     private static CommandException TooMany() => CommandException.InvalidArgument(

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Dynamic;
 using System.Linq.Expressions;
+using System.Management.Automation;
 using System.Runtime.CompilerServices;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
@@ -62,12 +63,12 @@ public class WiberMessage : IDynamicMetaObjectProvider
             if (_payload is null)
             {
                 // Parsed on first use. Parallel blocks must get the same object, or an edit could be lost.
-                Interlocked.CompareExchange(ref _payload, new(PayloadReader.Read(Stored, AsJson)), null);
+                Interlocked.CompareExchange(ref _payload, new(ReadPayload()), null);
             }
 
             object? payload = _payload.Value;
             MayBeEdited |= Argument.Base(payload) is not (string or ValueType);
-            return DateProperty.Read(nameof(Payload), payload);
+            return payload;
         }
 
         set => (_payload, MayBeEdited) = (new(value), true);
@@ -139,6 +140,14 @@ public class WiberMessage : IDynamicMetaObjectProvider
     public override string ToString() => GetText();
 
     DynamicMetaObject IDynamicMetaObjectProvider.GetMetaObject(Expression parameter) => new MessageMetaObject(parameter, this);
+
+    /// <exception cref="MethodException">The running script would change a date. PowerShell hides the other exceptions of a getter.</exception>
+    private object? ReadPayload()
+    {
+        object? payload = PayloadReader.Read(Stored, AsJson);
+        string? problem = TypesHeader.HasDates(Stored) ? ParsedDates.FindProblem(payload, ParsedDates.RunningScript) : null;
+        return problem is null ? payload : throw new MethodException(problem);
+    }
 }
 
 /// <summary>A message that was received as a member of a consumer group.</summary>

@@ -70,7 +70,7 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
         DisposeConnections();
         while (_rejections.Take() is { } rejection)
         {
-            TellFromDispose(rejection.Error, rejection.Failure, rejection.Subject);
+            TellFromDispose(rejection.Error, rejection.Failure, rejection.Target, rejection.Subject);
         }
 
         _pump.Dispose();
@@ -297,11 +297,11 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
     }
 
     /// <summary>Writes an error from Dispose, where it can no longer end the pipeline.</summary>
-    internal void TellFromDispose(Exception error, Failure failure, string subject = "")
+    internal void TellFromDispose(Exception error, Failure failure, object? target = null, string subject = "")
     {
         try
         {
-            Tell(error, failure with { EndsPipeline = false }, target: null, subject);
+            Tell(error, failure with { EndsPipeline = false }, target, subject);
         }
         catch (PipelineStoppedException)
         {
@@ -309,7 +309,7 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
             Host.UI?.WriteErrorLine(TerminalText.EscapeLines($"{MyInvocation.MyCommand.Name}: {subject}{error.Message}"));
 
             // An enclosing consumer looks for errors there before it commits.
-            (GetVariableValue("global:Error") as IList)?.Insert(0, new ErrorRecord(error, failure.Id, failure.Category, null));
+            (GetVariableValue("global:Error") as IList)?.Insert(0, new ErrorRecord(error, failure.Id, failure.Category, target));
         }
     }
 

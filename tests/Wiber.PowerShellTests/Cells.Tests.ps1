@@ -235,7 +235,7 @@ param([Parameter(Position = 0, ParameterSetName = 'Ids')] [int[]] $Ids,
         Set-Content job.ps1 'param($Text, [int] $Days, [switch] $DryRun) $Text'
         Register-Script job.ps1 ''
         $texts = "-----BEGIN KEY-----`nYQ==`n-----END KEY-----", '-5', '- a dry-run', 'Report -final.docx', '/var/log', '/days/30', '/d',
-            'https://example.com/?days=3', '{"text":"DryRun","other":1}'
+            'https://example.com/?days=3', 'sent {"text":"DryRun","other":1}'
         $texts | Get-Outcome | Should -Be $texts
     }
 
@@ -253,7 +253,7 @@ param([Parameter(Position = 0, ParameterSetName = 'Ids')] [int[]] $Ids,
     It 'does not run for text that names another parameter' {
         Set-Content job.ps1 'param($Path, [int] $Days, [Alias("dry-run")] [switch] $Test)'
         Register-Script job.ps1 ''
-        '/Days:30', 'logs /DryRun', 'logs Days=30', '@{ Path = "a"; Test = $true }', '{"Path":"a","dry_run":true}', '{Path:a,Test:true}' |
+        '/Days:30', 'logs /DryRun', 'logs Days=30', '@{ Path = "a"; Test = $true }', '{"Path":"a","dry_run":True}', '{Path:a,Test:true}' |
             Get-Outcome |
             Should -Match '^failed: the payload is text, so its argument (Days|Dry_?Run|Test) '
     }

@@ -101,7 +101,7 @@ BeforeDiscovery {
 BeforeAll {
     Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
     $cluster = Start-ScenarioCluster -Nodes 1
-    0..5 | Send-WiberMessage orders
+    [string[]] (0..5) | Send-WiberMessage orders
     Set-Alias each ForEach-Object
     Set-Content TestDrive:/save.ps1 'foreach ($order in $input) { if (Test-Down $order) { exit 1 }; Save-Order $order }'
     Set-Content TestDrive:/streams.ps1 'param([Parameter(ValueFromPipeline)] [object] $Order) process { Save-Order $Order }'

@@ -79,7 +79,7 @@ Describe 'A queue' {
     It 'delivers whole objects, and text as text' -Tag Isolated {
         $null = Register-WiberHandler $queue { , $_.Payload }
         $row = [pscustomobject] @{ Payload = '007'; Id = '2026-01-31T12:00:00Z'; Key = 1; Queue = 'q'; Config = 'c'; Topic = 't'; Offset = 2 }
-        $sent = $row, $row, '{"a":1}', '42', '2026-01-31', 'true', 42, 1.5, $false, @(1, 'b')
+        $sent = $row, $row, '{a:1}', '42', '2026-01-31', 'true', 42, 1.5, $false, @(1, 'b')
         $received = $sent | Start-WiberJob $queue | Receive-WiberJob -Wait -Timeout 60
         $received | ConvertTo-Json -Compress | Should -BeExactly ($sent | ConvertTo-Json -Compress)
         Start-WiberJob $queue 007 | Receive-WiberJob -Wait -Timeout 60 | Should -BeExactly '007'

@@ -255,7 +255,9 @@ Write-Warning a -WarningAction Continue 3>&1
 [pscredential]::new('ana', [securestring]::new())
 [random]::new()
 [ref] 1
+(Get-Item rows.csv | Add-Member Hash (Get-FileHash rows.csv) -PassThru)
 [regex]::Match('a1', '\d')
+[regex]::Match('a1', '(a)(\d)').Groups
 [sbyte[]] (-1, 1)
 [semver] '1.2.3-rc.1'
 [Text.Json.JsonElement]::Parse('{"a":[1,null]}')
@@ -332,32 +334,49 @@ Describe 'The properties of a row' {
 Describe 'A typed value' {
     BeforeAll {
         $due = [datetime]::new(2026, 3, 4, 5, 6, 7, 890)
-        [pscustomobject]@{ Due = $due; At = [datetimeoffset]::new($due, [timespan]::FromHours(2)) }, $due | Send-WiberMessage dated
+        [pscustomobject]@{ Due = $due; At = [datetimeoffset]::new($due, [timespan]::FromHours(2)); Days = @($due) }, $due | Send-WiberMessage dated
     }
 
-    It 'gives a script that expects text the same date in <_>' -ForEach 'en-US', 'en-GB', 'de-DE', 'ja-JP' {
+    It 'gives a script that expects text the same date or an error in <_>' -ForEach 'en-US', 'en-GB', 'de-DE', 'ja-JP' {
+        $casts = '[datetime] $m.Payload.Due', 'Get-Date $m.Due', '[datetime] $alone.Payload', '([datetimeoffset] $m.Payload.At).DateTime',
+            '[datetime]::Parse($m.Payload.Due.ToString())', '$row = @{ Sent = "2020-01-02" }; $null = [datetime]::Parse($row.Sent); $m.Due'
+        $parses = '[datetime]::Parse($m.Payload.Due)', '[datetime]::Parse("$($m.Due)")', '[datetime]::Parse($alone.Payload)',
+            '[datetimeoffset]::Parse($m.At).DateTime', '$text = $m.Due; [System.DateTime]::Parse($text)', '[datetime]::Parse($m.Days[0])',
+            '$read = Get-Date; $null = [datetime]::TryParse($m.Due, [ref] $read); $read', 'foreach ($day in $m.Days) { [datetime]::Parse($day) }',
+            '$m | ForEach-Object Due | ForEach-Object { [datetime]::Parse($_) }', 'function Read([string] $Due) { [datetime]::Parse($Due) }; Read $m.Due'
         Invoke-InRegion UTC $_ {
-            $message, $alone = Get-WiberMessage dated
-            $order = $message.Payload
-            $text = $order.Due
-            $tried = [datetime]::MinValue
-            $null = [datetime]::TryParse($order.Due, [ref] $tried)
-            $dates = @(
-                [datetime] $order.Due
-                Get-Date $order.Due
-                [datetime]::Parse($order.Due)
-                [datetime]::Parse("$($message.Due)")
-                [System.DateTime]::Parse([string] $order.Due, [cultureinfo]::InvariantCulture)
-                [datetime]::Parse($text)
-                [datetime]::Parse($alone.Payload)
-                [datetime]::ParseExact($order.Due, 'yyyy-MM-ddTHH:mm:ss.ff', [cultureinfo]::InvariantCulture)
-                [datetimeoffset]::Parse($order.At).DateTime
-                $message | Where-Object Due -Is ([datetime]) | ForEach-Object { [datetime]::Parse($_.Payload.Due) }
-                $tried
-            )
-            $dates.Ticks | Should -Be (@($due.Ticks) * 11)
-            $order.Due | Should -BeOfType datetime
+            foreach ($script in $casts + $parses) {
+                $m, $alone = Get-WiberMessage dated
+                $run = [scriptblock]::Create("`$ErrorActionPreference = 'Stop'; $script")
+                if ($script -in $casts) { (& $run).Ticks | Should -Be $due.Ticks -Because $script }
+                else { $run | Should -Throw '*is already a date*' -Because $script }
+            }
         }
+    }
+
+    It 'is parsed without an error if that keeps its value' {
+        [datetime] '2026-03-04' | Send-WiberMessage days
+        $parse = [scriptblock]::Create('[datetime]::Parse((Get-WiberMessage days).Payload)')
+        Invoke-InRegion UTC en-US $parse | Should -Be ([datetime] '2026-03-04')
+        { Invoke-InRegion UTC de-DE $parse } | Should -Throw '*is already a date*'
+    }
+
+    It 'fails a script file that would change it, unless its parameter is a string' {
+        $null = New-WiberQueue parsing -Attempts 1
+        $file = Join-Path $TestDrive parse.ps1
+        Set-Content $file 'param($Due, [string] $Text) [datetime]::Parse($Text).Ticks; if ($Due) { [datetime]::Parse($Due) }'
+        $handler = Register-WiberHandler parsing -FilePath $file -InProcess
+        Start-WiberJob parsing @{ Text = $due } | Receive-WiberJob -Wait -Timeout 60 | Should -Be $due.Ticks
+        (Start-WiberJob parsing @{ Text = $due; Due = $due } | Wait-WiberJob -Timeout 60).LastError | Should -Match 'Due is already a date'
+        $handler | Unregister-WiberHandler
+    }
+
+    It 'is the same id in every time zone' {
+        Get-Date | Send-WiberMessage instants
+        $ids = foreach ($zone in 'UTC', 'Asia/Tokyo') {
+            Invoke-InRegion $zone en-US { (Get-WiberMessage instants | Send-WiberMessage identified -Id { $_.Payload } -PassThru).Id }
+        }
+        $ids | Should -BeExactly (@((Get-WiberMessage instants).GetText()) * 2)
     }
 
     It 'compares and sorts as a number, and is exported and restored as it was stored' {
@@ -374,6 +393,7 @@ Describe 'A typed value' {
     It 'loses its type with its payload: <_>' -ForEach @(
         { $_ | Send-WiberMessage retyped -Payload { '2020-01-02' } }
         { $_.Payload = '2020-01-02'; $_ | Send-WiberMessage retyped }
+        { Send-WiberMessage retyped '2020-01-02' -Headers $_.Headers }
         { $_.Payload = '2020-01-02'; $_ | Select-Object * | Send-WiberMessage retyped }
         { $_.Payload = '2020-01-02'; $_ | ConvertTo-CliXml | ConvertFrom-CliXml | Send-WiberMessage retyped }
     ) {
@@ -471,8 +491,13 @@ Describe 'Rejected inputs' {
 Describe 'An ordinary table' {
     It 'is sent without its empty rows' {
         'Number,Customer', 'A1,ana', ',', ' , ' | ConvertFrom-Csv | Send-WiberMessage sheet -Key { $_.Customer } -ErrorAction Stop
-        'Topic,Payload', 'sheet,text', ',' | ConvertFrom-Csv | Send-WiberMessage -ErrorAction Stop
+        'Topic,Payload', ',', ',lost', 'sheet,text' | ConvertFrom-Csv | Send-WiberMessage -ErrorVariable errors 2> $null
+        "$errors" | Should -BeLike 'input 2 (*): -Topic is null or empty'
         (Get-WiberMessage sheet).GetText() | Should -Be '{"Number":"A1","Customer":"ana"}', 'text'
+    }
+
+    It 'has its column recognized in -Key whatever the blanks' {
+        { 'Nr,"Name "', '1,ana' | ConvertFrom-Csv | Send-WiberMessage blanks -Key Name } | Should -Throw '*names a property*'
     }
 
     It 'with one column is sent as its error advises' {

@@ -12,7 +12,7 @@ $invariant = [cultureinfo]::InvariantCulture
 # The types that arrive as their text.
 $textTypes = [char], [enum], [type], [scriptblock], [Text.StringBuilder], [regex], [Text.RegularExpressions.Capture], [cultureinfo], [ipaddress],
     [Net.EndPoint], [mailaddress], [Management.Automation.PathInfo], [Exception], [Management.Automation.ErrorRecord],
-    [Management.Automation.InformationalRecord], [Management.Automation.InformationRecord], [Microsoft.PowerShell.Commands.MatchInfo]
+    [Management.Automation.InformationalRecord], [Management.Automation.InformationRecord], [Microsoft.PowerShell.Commands.MatchInfo], [semver]
 
 function Get-Choice {
     param([random] $Random, [object[]] $From)
@@ -137,7 +137,7 @@ function ConvertTo-Canonical {
         return ConvertTo-Canonical (ConvertFrom-Json $Value.ToString() -NoEnumerate) -Nested
     }
 
-    if ($InFile -and $Value -isnot [Collections.IEnumerable]) { return ConvertTo-Canonical "$Value" }
+    if ($InFile -and $Value.GetType().Name -match '^(Directory|PSDrive|Provider|FileVersion)Info$') { return ConvertTo-Canonical "$Value" }
     $members = [Collections.Generic.SortedDictionary[string, object]]::new([StringComparer]::Ordinal)
     if ($Value -is [Data.DataTable]) { return ConvertTo-Canonical @($Value.Rows) -Nested }
     if ($Value -is [Data.DataRowView]) { return ConvertTo-Canonical $Value.Row -Nested }

@@ -71,6 +71,11 @@ internal sealed class ScriptFile
             throw new MessageFailedException($"{Name} did not run, because {invalid.Problem}");
         }
 
+        if (TypesHeader.HasDates(message.Stored) && ParsedDates.FindProblem(payload, Load(session).ScriptContents) is { } problem)
+        {
+            throw new MessageFailedException($"{Name} did not run, because {problem}");
+        }
+
         payload = payload is PSObject { BaseObject: object?[] } wrapped ? wrapped.BaseObject : payload;
         if (ToTable(payload) is { } properties)
         {
