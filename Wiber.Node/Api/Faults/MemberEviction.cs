@@ -18,7 +18,7 @@ internal sealed class MemberEviction(MessageBroker broker)
     {
         CommitOffsets { Member: { } member } own => proposer => ExpireAsync(proposer, own.Group, member, own.JoinedAt),
         ExchangeJobs jobs => proposer => ExpireAsync(proposer, jobs.Group, jobs.Member, jobs.JoinedAt),
-        CommitClassicOffsets { Member: { } member } kafka => _ => RemoveKafkaMemberAsync(kafka.Group, member),
+        CommitClassicOffsets { Member: { } member } kafka => _ => Coordinator!.LeaveAsync(kafka.Group, member, instanceId: null).AsTask(),
         _ => null,
     };
 
@@ -38,10 +38,4 @@ internal sealed class MemberEviction(MessageBroker broker)
 
     private static Task<ApplyOutcome> ExpireAsync(LogProposer proposer, string group, string member, LogIndex joinedAt) =>
         proposer.ProposeAsync(new LeaveGroup(group, member, joinedAt, LeaveReason.Expired), Caller.Cluster);
-
-    private async Task RemoveKafkaMemberAsync(string group, string member)
-    {
-        await Coordinator!.LeaveAsync(group, member, instanceId: null);
-        await Coordinator.WriteAsync(group);
-    }
 }

@@ -237,7 +237,7 @@ internal sealed class FetchAnswer(MessageBroker broker, ReplicaLoop loop, NodeLi
         }
 
         PartitionBounds? bounds = broker.FindBounds(topic, partition);
-        if ((bounds is null || offset > bounds.Value.HighWatermark) && !pass.IsConfirmed)
+        if ((bounds is null || offset < bounds.Value.FirstOffset || offset > bounds.Value.HighWatermark) && !pass.IsConfirmed)
         {
             error = await cluster.ConfirmAsync(pass.Call.Ended);
             if (error != KafkaError.None)

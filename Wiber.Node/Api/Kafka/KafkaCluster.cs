@@ -119,6 +119,10 @@ internal sealed class KafkaCluster(
         }
     }
 
+    /// <summary>Like <see cref="ConfirmAsync"/>, but fails on a follower.</summary>
+    public ValueTask<KafkaError> ConfirmLeaderAsync(CancellationToken ended) =>
+        Leader.IsHere ? ConfirmAsync(ended) : new(KafkaError.NotLeaderOrFollower);
+
     /// <summary>
     /// Waits briefly until this node has applied every acknowledged change. If it returns false, a topic that this node lacks may exist.
     /// </summary>
@@ -149,7 +153,7 @@ internal sealed class KafkaCluster(
     /// <summary>Confirms that this node is the leader and is up to date, and returns the error for a topic id that it still lacks.</summary>
     public async ValueTask<KafkaError> ConfirmUnknownIdAsync(CancellationToken ended)
     {
-        KafkaError error = Leader.IsHere ? await ConfirmAsync(ended) : KafkaError.NotLeaderOrFollower;
+        KafkaError error = await ConfirmLeaderAsync(ended);
         return error == KafkaError.None ? KafkaError.UnknownTopicId : error;
     }
 

@@ -34,7 +34,7 @@ internal sealed class KafkaPort : IAsyncDisposable
         router.Add(VersionsAnswer.Of(router));
         SaslLogin.AddTo(router);
         services.Create<ScramCredentialsHandler>(sessions.Tokens is not null).AddTo(router);
-        services.Create<AclHandler>().AddTo(router);
+        services.Create<AclHandler>(cluster).AddTo(router);
 
         // Version 12 and below have topics by their names. Where ids would only add work, the versions end there.
         router.Add<MetadataRequest, MetadataResponse>((0, 12), ClientAction.DescribeCluster, _metadata.AnswerAsync);

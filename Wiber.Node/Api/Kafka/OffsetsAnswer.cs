@@ -28,7 +28,7 @@ internal sealed class OffsetsAnswer(MessageBroker broker, KafkaCluster cluster)
 
     public async ValueTask<ListOffsetsResponse> AnswerAsync(ListOffsetsRequest request, KafkaCall call)
     {
-        KafkaError refusal = cluster.Leader.IsHere ? await cluster.ConfirmAsync(call.Ended) : KafkaError.None;
+        KafkaError refusal = await cluster.ConfirmLeaderAsync(call.Ended);
         KafkaLeader leader = cluster.Leader;
 
         // A search by time reads the log, so a partition is searched once. Kafka rejects duplicates too.
@@ -62,7 +62,7 @@ internal sealed class OffsetsAnswer(MessageBroker broker, KafkaCluster cluster)
     /// </summary>
     public async ValueTask<OffsetForLeaderEpochResponse> FindEndsAsync(OffsetForLeaderEpochRequest request, KafkaCall call)
     {
-        KafkaError refusal = cluster.Leader.IsHere ? await cluster.ConfirmAsync(call.Ended) : KafkaError.None;
+        KafkaError refusal = await cluster.ConfirmLeaderAsync(call.Ended);
         KafkaLeader leader = cluster.Leader;
         return new OffsetForLeaderEpochResponse
         {

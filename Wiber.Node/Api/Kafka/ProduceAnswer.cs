@@ -211,6 +211,11 @@ internal sealed class ProduceAnswer(
 
     private async Task<KafkaAnswer?> EndAsync(ProduceRequest request, short version, List<ProducedPart> parts, int throttleMs)
     {
+        if (parts.Exists(part => part.IsRejectedByTopic) && await cluster.ConfirmLeaderAsync(CancellationToken.None) != KafkaError.None)
+        {
+            parts = parts.ConvertAll(part => part.IsRejectedByTopic ? new(part.Partition, [], KafkaError.NotLeaderOrFollower, null) : part);
+        }
+
         var answers = new List<PartitionAnswer>(parts.Count);
         foreach (ProducedPart part in parts)
         {
@@ -287,5 +292,9 @@ internal sealed class ProduceAnswer(
         public IReadOnlyList<int> RecordIndexes { get; init; } = [];
 
         public bool HasLogTimestamps { get; init; }
+
+        /// <summary>Whether the error can depend on the topic's settings, which may have changed under another leader.</summary>
+        public bool IsRejectedByTopic =>
+            Error is KafkaError.UnknownTopicOrPartition or KafkaError.MessageTooLarge or KafkaError.InvalidRecord or KafkaError.InvalidTimestamp;
     }
 }

@@ -7,7 +7,7 @@ using Wiber.Node.Peers;
 namespace Wiber.Node.Api.Kafka.Acls;
 
 /// <summary>Serves DescribeAcls, CreateAcls and DeleteAcls from the rules of the cluster's tokens, at any node.</summary>
-internal sealed class AclHandler(NodeSecurity security, TokenChanges tokenChanges)
+internal sealed class AclHandler(NodeSecurity security, TokenChanges tokenChanges, KafkaCluster cluster)
 {
     /// <summary>Each filter is compared with every rule of every token.</summary>
     private const int FiltersMax = 1_000;
@@ -115,6 +115,11 @@ internal sealed class AclHandler(NodeSecurity security, TokenChanges tokenChange
         Outcome? rejected = Admit(call) ?? (request.Filters.Count <= FiltersMax
             ? null
             : new Outcome((short)KafkaError.InvalidRequest, $"a request has at most {FiltersMax} filters"));
+        if (rejected is null && !await cluster.TryCatchUpAsync(call.Ended))
+        {
+            rejected = new Outcome((short)KafkaError.RequestTimedOut, "this node cannot confirm that it knows all ACLs; retry later");
+        }
+
         (AclFilter Filter, Outcome Outcome)[] filters =
         [
             .. from each in request.Filters

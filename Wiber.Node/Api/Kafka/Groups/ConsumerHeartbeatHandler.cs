@@ -30,10 +30,16 @@ internal sealed class ConsumerHeartbeatHandler(
     private const int HeartbeatsPerSessionMin = 3;
     private const int WaitLogIntervalMs = 60_000;
 
+    /// <summary>One heartbeat may have been in flight when its sender crashed.</summary>
+    private const int HeartbeatsOfLiveHolder = 2;
+
     private readonly TopicPatterns _patterns = new(broker);
 
     // A member that makes progress gets a new list of announced partitions, which discards its deadline.
     private readonly ConditionalWeakTable<object, StrongBox<long>> _revocationDeadlinesMs = [];
+
+    // By the profile of the member that holds the instance id.
+    private readonly ConditionalWeakTable<KafkaProfile, Successor> _successors = [];
 
     private long _waitLogDueMs;
 
@@ -78,11 +84,11 @@ internal sealed class ConsumerHeartbeatHandler(
         GroupStatus.StaleEpoch =>
             new(KafkaError.FencedMemberEpoch, "the member epoch is not current; release all partitions and join again"),
         GroupStatus.Fenced => new(KafkaError.FencedInstanceId, "the group.instance.id belongs to a different member id"),
-        GroupStatus.InstanceInUse => new(
-            KafkaError.UnreleasedInstanceId,
-            "another consumer has this group.instance.id; close it, or wait until its session expires"),
 
-        // Clients retry this error, so a rolling restart can change the protocol.
+        // Clients retry this error, so a consumer can restart after a crash, and a rolling restart can change the protocol.
+        GroupStatus.InstanceInUse => new(
+            KafkaError.CoordinatorLoadInProgress,
+            $"a member of group \"{group}\" has this group.instance.id; this consumer joins when that member's session has expired"),
         GroupStatus.GroupActive => new(
             KafkaError.CoordinatorLoadInProgress,
             $"group \"{group}\" has classic members; this consumer joins when they have left"),
@@ -139,10 +145,19 @@ internal sealed class ConsumerHeartbeatHandler(
 
         UpdateKafkaMember command = ToCommand(request, member, call);
         HeartbeatPreview preview = Groups.Preview(command);
+        if (preview.Problem == GroupStatus.InstanceInUse && IsHolderAlive(request))
+        {
+            return Fail(call, KafkaError.UnreleasedInstanceId, "a running consumer has this group.instance.id; close it, or use another id");
+        }
+
         if (preview.Problem is { } problem)
         {
-            LogIfWaiting(problem, group);
-            throw Reject(problem, group);
+            throw LogIfWaiting(Reject(problem, group));
+        }
+
+        if (member is not null && _successors.TryGetValue(member.Kafka!.Profile, out Successor? successor))
+        {
+            successor.HolderHeartbeats++;
         }
 
         sessions.NoteHeard(group, command.Profile.MemberName);
@@ -204,14 +219,36 @@ internal sealed class ConsumerHeartbeatHandler(
             ]);
     }
 
-    /// <summary>librdkafka retries such a join without reporting it.</summary>
-    private void LogIfWaiting(GroupStatus problem, string group)
+    /// <summary>
+    /// Whether the member with a join's instance id has sent heartbeats since that consumer first tried to join. Otherwise it may be
+    /// the same consumer before a crash, or before a failover that lost its last heartbeat.
+    /// </summary>
+    private bool IsHolderAlive(ConsumerGroupHeartbeatRequest request)
     {
-        if (problem == GroupStatus.GroupActive && Environment.TickCount64 >= Volatile.Read(ref _waitLogDueMs))
+        if (Groups.FindKafkaMember(request.GroupId, request.MemberId, request.InstanceId)?.Kafka is not { } holder)
+        {
+            return false;
+        }
+
+        if (!_successors.TryGetValue(holder.Profile, out Successor? successor) || successor.MemberId != request.MemberId)
+        {
+            successor = new Successor(request.MemberId);
+            _successors.AddOrUpdate(holder.Profile, successor);
+        }
+
+        return successor.HolderHeartbeats >= HeartbeatsOfLiveHolder;
+    }
+
+    /// <summary>librdkafka retries such a join without reporting it.</summary>
+    private KafkaException LogIfWaiting(KafkaException rejection)
+    {
+        if (rejection.Error == KafkaError.CoordinatorLoadInProgress && Environment.TickCount64 >= Volatile.Read(ref _waitLogDueMs))
         {
             Volatile.Write(ref _waitLogDueMs, Environment.TickCount64 + WaitLogIntervalMs);
-            logger.LogWarning("GROUP -> a KIP-848 consumer waits until the classic members of group {Group} have left", group);
+            logger.LogWarning("GROUP -> a KIP-848 consumer waits: {Reason}", rejection.Message);
         }
+
+        return rejection;
     }
 
     private bool IsOverdue(KafkaMember member)
@@ -223,4 +260,9 @@ internal sealed class ConsumerHeartbeatHandler(
 
     private Task<ApplyOutcome> RemoveAsync(string group, GroupMember member, KafkaCall call) =>
         proposer.ProposeAsync(new LeaveGroup(group, member.Name, member.JoinedAt, LeaveReason.Left), call.Access.Caller);
+
+    private sealed record Successor(string MemberId)
+    {
+        public int HolderHeartbeats { get; set; }
+    }
 }

@@ -82,6 +82,10 @@ internal sealed partial class CoordinatedGroup
     public bool HasMember(JoinGroupRequest request) =>
         _members.ContainsKey(request.MemberId) || (request.GroupInstanceId is { } instance && FindInstance(instance) is not null);
 
+    /// <summary>Whether a static member can use its id with the next leader, because the log has no other id for its instance.</summary>
+    public bool SurvivesFailover(string id) => _members.TryGetValue(id, out CoordinatedMember? member)
+        && _findLogged()?.State.Members.Any(each => each.InstanceId == member.InstanceId && each.Id != id) != true;
+
     public int CountUnlogged() => Math.Max(0, _members.Count - (_findLogged()?.State.Members.Count ?? 0));
 
     /// <summary>Applies the last <see cref="ReportSilence"/>. Call it before the first request.</summary>
@@ -250,9 +254,11 @@ internal sealed partial class CoordinatedGroup
             {
                 gone.Add(earlier.Id);
             }
-            else if (Phase == CoordinatedPhase.Stable)
+            else
             {
-                return new ReplaceClassicMember(Name, earlier.Id, successor.ToLogged(_protocol));
+                // During a rebalance, the log still has the previous generation, which the old subscription and assignment belong to.
+                return new ReplaceClassicMember(
+                    Name, earlier.Id, Phase == CoordinatedPhase.Stable ? successor.ToLogged(_protocol) : earlier with { Id = successor.Id });
             }
         }
 

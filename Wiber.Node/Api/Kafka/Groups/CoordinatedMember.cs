@@ -125,10 +125,10 @@ internal sealed class CoordinatedMember(string id, string? instanceId)
         }
     }
 
-    /// <summary>Ends what it waits for.</summary>
+    /// <summary>Fails its waiting requests. The error omits a static member's id, which may not be committed.</summary>
     public void Refuse(KafkaError error)
     {
-        Joining?.TrySetResult(CoordinatedGroup.RefuseJoin(id, error));
+        Joining?.TrySetResult(CoordinatedGroup.RefuseJoin(instanceId is null ? id : "", error));
         Syncing?.TrySetResult(CoordinatedGroup.RefuseSync(error));
         Joining = null;
         Syncing = null;

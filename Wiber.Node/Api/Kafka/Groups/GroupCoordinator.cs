@@ -41,7 +41,11 @@ internal sealed class GroupCoordinator(
     private Term? _term;
     private Task _run = Task.CompletedTask;
 
-    public bool IsLeaderKnown => loop.Status.Leader is not null;
+    /// <summary>
+    /// Whether this node has loaded the groups as the leader. It may have been deposed since, so this suffices only for a request whose
+    /// result comes from the log. Every other request calls <see cref="EnterAsync"/>.
+    /// </summary>
+    public bool IsActive => loop.Status is { Role: Role.Leader } status && broker.IsWritable && IsIn(status.Term);
 
     private static long NowMs => Environment.TickCount64;
 
@@ -56,9 +60,7 @@ internal sealed class GroupCoordinator(
         _stop.Dispose();
     }
 
-    /// <summary>
-    /// Whether this node answers for groups now. One that began to lead a moment ago first applies what was committed before.
-    /// </summary>
+    /// <summary>Confirms with a majority that this node is the coordinator, and has applied every acknowledged entry.</summary>
     public async ValueTask<KafkaError> EnterAsync(CancellationToken ended)
     {
         // Until a restored cluster is writable, its groups have the members of the backup.
@@ -69,22 +71,23 @@ internal sealed class GroupCoordinator(
             return status.Role == Role.Leader ? KafkaError.CoordinatorNotAvailable : KafkaError.NotCoordinator;
         }
 
-        if (IsIn(status.Term))
-        {
-            return KafkaError.None;
-        }
-
         try
         {
             await gate.ConfirmAsync(ended);
+            return TryBegin(status.Term) ? KafkaError.None : KafkaError.NotCoordinator;
         }
         catch (ProblemException)
         {
-            return KafkaError.CoordinatorLoadInProgress;
+            return KafkaError.NotCoordinator;
         }
-
-        return TryBegin(status.Term) ? KafkaError.None : KafkaError.CoordinatorLoadInProgress;
     }
+
+    /// <summary>
+    /// The error of a list request for which <see cref="EnterAsync"/> failed. Tools merge the lists of all nodes, so an empty list is
+    /// true only if another node is the leader.
+    /// </summary>
+    public KafkaError FindListError() =>
+        loop.Status is { Role: not Role.Leader, Leader: not null } ? KafkaError.None : KafkaError.CoordinatorNotAvailable;
 
     /// <summary>
     /// Asks the rules of a group that has Kafka clients, or to which some are on their way; false if it has none. To be called when
@@ -122,6 +125,18 @@ internal sealed class GroupCoordinator(
         return answer;
     }
 
+    /// <summary>Commits a static member's id before its client learns it. The next leader would fence any other id.</summary>
+    public async ValueTask<KafkaError> CommitIdAsync(string name, string id, CancellationToken ended)
+    {
+        await WriteAsync(name);
+
+        // A write with an unknown outcome can still commit an older id, unless this node is the leader.
+        bool isCommitted = await EnterAsync(ended) == KafkaError.None
+            && TryAsk(name, (group, _) => group.SurvivesFailover(id), out bool survives)
+            && survives;
+        return isCommitted ? KafkaError.None : KafkaError.NotCoordinator;
+    }
+
     /// <summary>The groups in their first rebalance, which the log does not have yet.</summary>
     public IEnumerable<GroupSummary> ListForming()
     {
@@ -140,14 +155,20 @@ internal sealed class GroupCoordinator(
     public IEnumerable<(string Group, int Count)> ListUnlogged() => _running.Where(each => each.Value.IsWaiting)
         .Select(each => (each.Key, each.Value.TryAsk((rules, _) => rules.CountUnlogged(), NowMs, out int count) ? count : 0));
 
-    /// <summary>Removes a member of either protocol: admin clients also use LeaveGroup for KIP-848 members.</summary>
+    /// <summary>Removes a member of either protocol from the log: admin clients also use LeaveGroup for KIP-848 members.</summary>
     public async ValueTask<KafkaError> LeaveAsync(string name, string id, string? instanceId)
     {
         if (broker.Groups.FindKafkaMember(name, id, instanceId) is not { } member)
         {
-            return TryAsk(name, (group, nowMs) => group.Leave(id, instanceId, nowMs), out KafkaError error)
-                ? error
-                : KafkaError.UnknownMemberId;
+            if (!TryAsk(name, (group, nowMs) => group.Leave(id, instanceId, nowMs), out KafkaError error))
+            {
+                return KafkaError.UnknownMemberId;
+            }
+
+            await WriteAsync(name);
+            bool isInLog = broker.Groups.FindClassic(name)?.State.Members
+                .Any(each => id.Length > 0 ? each.Id == id : each.InstanceId == instanceId) == true;
+            return error == KafkaError.None && isInLog ? KafkaError.CoordinatorNotAvailable : error;
         }
 
         return id.Length > 0 && id != member.Kafka!.Profile.Id ? KafkaError.FencedInstanceId
@@ -238,7 +259,7 @@ internal sealed class GroupCoordinator(
         {
             while (await timer.WaitForNextTickAsync(_stop.Token))
             {
-                bool isLeading = await EnterAsync(_stop.Token) == KafkaError.None;
+                bool isLeading = IsActive || await EnterAsync(_stop.Token) == KafkaError.None;
                 long nowMs = NowMs;
                 bool isForgiving = nowMs - lookedMs > PauseMsMax;
                 bool isForAll = nowMs - allLookedMs >= IdleInterval.TotalMilliseconds;

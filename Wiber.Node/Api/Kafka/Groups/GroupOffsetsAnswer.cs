@@ -39,8 +39,13 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
     {
         CommitPermit Check() => _fence.CheckCommit(request, call.Version, isTransactional: stage is not null);
 
-        KafkaError error =
-            call.Admit(request.GroupId) is not KafkaError.None and var denied ? denied : await coordinator.EnterAsync(call.Ended);
+        // The log verifies a commit, so only a rejection costs a confirmation.
+        bool IsProposed() => coordinator.IsActive
+            && Check().Error == KafkaError.None
+            && request.Topics.All(topic => broker.FindConfig(topic.Name) is not null);
+
+        KafkaError error = call.Admit(request.GroupId);
+        error = error != KafkaError.None || IsProposed() ? error : await coordinator.EnterAsync(call.Ended);
         CommitPermit permit = error == KafkaError.None ? Check() : new CommitPermit(error);
         error = permit.Error;
         var errors = new Dictionary<TopicPartition, KafkaError>();

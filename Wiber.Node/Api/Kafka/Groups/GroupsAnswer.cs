@@ -68,12 +68,9 @@ internal sealed class GroupsAnswer(
     /// <summary>Tools ask every node, and put together what they get: the leader has all groups, the others none.</summary>
     public async ValueTask<ListGroupsResponse> ListAsync(ListGroupsRequest request, KafkaCall call)
     {
-        KafkaError error = await coordinator.EnterAsync(call.Ended);
-        if (error != KafkaError.None)
+        if (await coordinator.EnterAsync(call.Ended) != KafkaError.None)
         {
-            // Without a leader, empty lists from all nodes would mean that there are no groups.
-            KafkaError ofFollower = coordinator.IsLeaderKnown ? KafkaError.None : KafkaError.CoordinatorNotAvailable;
-            return new ListGroupsResponse { ErrorCode = (short)(error == KafkaError.NotCoordinator ? ofFollower : error) };
+            return new ListGroupsResponse { ErrorCode = (short)coordinator.FindListError() };
         }
 
         return new ListGroupsResponse

@@ -44,9 +44,13 @@ internal sealed class MembershipAnswer(GroupCoordinator coordinator, LimitOption
 
         try
         {
-            // A static member that came back goes on by its new id when the log knows it.
-            await coordinator.WriteAsync(request.GroupId);
-            return await answer.WaitAsync(call.Ended);
+            JoinGroupResponse response = await answer.WaitAsync(call.Ended);
+            if (request.GroupInstanceId is not null && response.ErrorCode == (short)KafkaError.None)
+            {
+                error = await coordinator.CommitIdAsync(request.GroupId, response.MemberId, call.Ended);
+            }
+
+            return error == KafkaError.None ? response : CoordinatedGroup.RefuseJoin(request.MemberId, error);
         }
         catch (OperationCanceledException) when (call.Ended.IsCancellationRequested)
         {
@@ -103,9 +107,7 @@ internal sealed class MembershipAnswer(GroupCoordinator coordinator, LimitOption
 
         if (call.Version < LeaveManyVersion)
         {
-            error = await coordinator.LeaveAsync(request.GroupId, request.MemberId, null);
-            await coordinator.WriteAsync(request.GroupId);
-            return new LeaveGroupResponse { ErrorCode = (short)error };
+            return new LeaveGroupResponse { ErrorCode = (short)await coordinator.LeaveAsync(request.GroupId, request.MemberId, null) };
         }
 
         var members = new List<LeaveGroupResponse.MemberResponse>();
@@ -115,8 +117,6 @@ internal sealed class MembershipAnswer(GroupCoordinator coordinator, LimitOption
             members.Add(new() { MemberId = member.MemberId, GroupInstanceId = member.GroupInstanceId, ErrorCode = (short)error });
         }
 
-        // Who was told that it left may delete the group.
-        await coordinator.WriteAsync(request.GroupId);
         return new LeaveGroupResponse { Members = members };
     }
 

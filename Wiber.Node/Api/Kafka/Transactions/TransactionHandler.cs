@@ -50,7 +50,8 @@ internal sealed class TransactionHandler(
     public async ValueTask<AddPartitionsToTxnResponse> AddPartitionsAsync(AddPartitionsToTxnRequest request, KafkaCall call)
     {
         string id = request.V3AndBelowTransactionalId;
-        KafkaError error = await EnterAsync(id, call);
+        bool isKnown = request.V3AndBelowTopics.All(topic => topic.Partitions.All(each => broker.FindBounds(topic.Name, each) is not null));
+        KafkaError error = await EnterAsync(id, call, isDecidedByLog: isKnown);
         var partitions = new HashSet<TopicPartition>();
         var rejected = new Dictionary<(string Topic, int Partition), KafkaError>();
         foreach (AddPartitionsToTxnRequest.AddPartitionsToTxnTopic topic in error == KafkaError.None ? request.V3AndBelowTopics : [])
@@ -210,11 +211,11 @@ internal sealed class TransactionHandler(
         }
     }
 
-    private async ValueTask<KafkaError> EnterAsync(string id, KafkaCall call)
+    private async ValueTask<KafkaError> EnterAsync(string id, KafkaCall call, bool isDecidedByLog = true)
     {
         KafkaError error = call.Admit(ClientAction.Transact, id);
         error = error == KafkaError.None && !TransactionCommand.IsValidId(id) ? KafkaError.InvalidRequest : error;
-        return error == KafkaError.None ? await coordinator.EnterAsync(call.Ended) : error;
+        return error != KafkaError.None || (isDecidedByLog && coordinator.IsActive) ? error : await coordinator.EnterAsync(call.Ended);
     }
 
     /// <summary>If the outcome is unknown, the error is one that clients retry.</summary>

@@ -22,11 +22,9 @@ internal sealed class TransactionTools(
     /// <summary>Tools ask every node and merge the results, so a follower returns an empty list.</summary>
     public async ValueTask<ListTransactionsResponse> ListAsync(ListTransactionsRequest request, KafkaCall call)
     {
-        KafkaError error = await coordinator.EnterAsync(call.Ended);
-        if (error != KafkaError.None)
+        if (await coordinator.EnterAsync(call.Ended) != KafkaError.None)
         {
-            KafkaError ofFollower = coordinator.IsLeaderKnown ? KafkaError.None : KafkaError.CoordinatorNotAvailable;
-            return new ListTransactionsResponse { ErrorCode = (short)(error == KafkaError.NotCoordinator ? ofFollower : error) };
+            return new ListTransactionsResponse { ErrorCode = (short)coordinator.FindListError() };
         }
 
         HashSet<string> states = [.. request.StateFilters];

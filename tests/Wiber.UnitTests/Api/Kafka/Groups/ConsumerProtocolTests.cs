@@ -95,7 +95,7 @@ public sealed class ConsumerProtocolTests(KafkaConformance kafka) : IClassFixtur
         (WireConsumer a, WireConsumer b) = await ShareAsync(instanceId: "pod");
         var successor = new WireConsumer(kafka, _group, "successor", "pod");
         int epoch = a.Epoch;
-        Assert.Equal(KafkaError.UnreleasedInstanceId, await successor.JoinAsync());
+        Assert.Equal(KafkaError.CoordinatorLoadInProgress, await successor.JoinAsync());
         await b.CloseAsync();
         await successor.JoinAsync();
         await a.BeatAsync();
@@ -105,6 +105,21 @@ public sealed class ConsumerProtocolTests(KafkaConformance kafka) : IClassFixtur
         await RemoveAsync("pod");
         await a.BeatAsync();
         Assert.Equal("0,1,2,3", a.Assigned);
+    }
+
+    [Fact]
+    public async Task An_instance_id_is_rejected_only_if_its_member_has_sent_two_heartbeats_since_the_first_attempt()
+    {
+        (_, WireConsumer holder) = await ShareAsync(instanceId: "pod");
+        WireConsumer duplicate = new(kafka, _group, "duplicate", "pod"), restarted = new(kafka, _group, "restarted", "pod");
+        for (int heartbeats = 0; heartbeats < 2; heartbeats++)
+        {
+            Assert.Equal(KafkaError.CoordinatorLoadInProgress, await duplicate.JoinAsync());
+            Assert.Equal(KafkaError.None, await holder.BeatAsync());
+        }
+
+        Assert.Equal(KafkaError.UnreleasedInstanceId, await duplicate.JoinAsync());
+        Assert.Equal(KafkaError.CoordinatorLoadInProgress, await restarted.JoinAsync());
     }
 
     [Fact]
