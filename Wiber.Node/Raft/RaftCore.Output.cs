@@ -25,6 +25,7 @@ public sealed partial class RaftCore
     /// <summary>Takes what there is to do. Call it after a round of input; its writes must be carried out in order.</summary>
     public Ready TakeReady()
     {
+        CompareSnapshotWithLog();
         Replicate();
         BroadcastReadRound();
 

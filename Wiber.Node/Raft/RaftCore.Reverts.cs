@@ -50,10 +50,19 @@ public sealed partial class RaftCore
         || (_log.ChecksumAt(entry.Index.Previous) is { } chain && chain != entry.Header.Chain)
         || (_log.ChecksumAt(entry.Index) is { } own && own != entry.Header.Checksum && _log.TermAt(entry.Index) == entry.Term);
 
+    /// <summary>A received snapshot proves that its entry was committed. Its state must never be combined with another history's log.</summary>
+    private void CompareSnapshotWithLog()
+    {
+        if (Conflict is null && _received is { IsWhole: true } whole && ContradictsCommitted(whole.StateIndex, whole.StateTerm))
+        {
+            EnterConflict();
+        }
+    }
+
     private void EnterConflict(LogIndex agreed = default)
     {
-        Conflict = new HistoryConflict(Leader!.Value, agreed);
-        BecomeFollower(CurrentTerm, null, $"the log of {Leader} conflicts with its own");
+        Conflict = new HistoryConflict(Leader ?? Self, agreed);
+        BecomeFollower(CurrentTerm, null, $"the log of {Conflict.Leader} conflicts with its own");
         FailForwardedReads();
     }
 

@@ -17,7 +17,7 @@ public sealed partial class RaftCore
     /// The index of the snapshot that waits on the disk to be installed, all of it durable; 0 if there is none.
     /// </summary>
     public LogIndex AwaitedStateIndex =>
-        IsReceivedDurable && _received is { IsWhole: true } whole ? whole.StateIndex : LogIndex.Zero;
+        Conflict is null && IsReceivedDurable && _received is { IsWhole: true } whole ? whole.StateIndex : LogIndex.Zero;
 
     /// <summary>Which snapshot that is.</summary>
     public ulong AwaitedSnapshotId => IsReceivedDurable && _received is { IsWhole: true } whole ? whole.SnapshotId : 0;

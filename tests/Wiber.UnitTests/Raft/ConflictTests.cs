@@ -19,24 +19,7 @@ public sealed class ConflictTests
         own.AppendMany(4, 10);
         _theirs = new LogBuilder(own.Entries.Take(2));
         _theirs.AppendMany(8, 10, term: 2);
-        _core = new RaftCore(
-            new RaftOptions
-            {
-                Group = LogBuilder.DefaultGroup,
-                Self = new NodeId("n1", 70),
-                ElectionTimeoutTicksMin = 10,
-                ElectionTimeoutTicksMax = 10,
-                HeartbeatTicks = 3,
-                Random = new Random(1),
-            },
-            new PersistentState
-            {
-                HardState = new HardState(Second, null),
-                Last = own.LinkTo(5),
-                Terms = own.Terms,
-                Memberships = LogBuilder.MembershipsOf(own.Entries, LogIndex.Zero),
-            });
-        _core.Restore(own.Last);
+        _core = Start(own);
     }
 
     [Fact]
@@ -62,6 +45,24 @@ public sealed class ConflictTests
         Assert.Equal(new LogIndex(2), _core.Conflict!.Agreed);
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    public void A_received_snapshot_is_installed_only_on_the_log_of_its_own_history(ulong stateTerm, bool conflicts)
+    {
+        var state = new LogIndex(8);
+        var chunk = new SnapshotChunk(1, state, new Term(stateTerm), TotalBytes: 1, Offset: 0, new byte[1]);
+        RaftCore core = Start(new LogBuilder(_theirs.Entries.Take(1)));
+        core.Step(Leader, new InstallSnapshot(Second, chunk, StoreFixture.ResetTo(_theirs, 2)));
+        core.Persisted(core.TakeReady().PersistSequence);
+        Assert.Equal(state, core.AwaitedStateIndex);
+
+        core.Step(Leader, Append(after: 2) with { Entries = [.. _theirs.Entries.Skip(2)] });
+        core.TakeReady();
+
+        Assert.Equal((conflicts, conflicts ? LogIndex.Zero : state), (core.Conflict is not null, core.AwaitedStateIndex));
+    }
+
     [Fact]
     public void A_second_leader_ends_the_term()
     {
@@ -69,6 +70,29 @@ public sealed class ConflictTests
         _core.Step(new NodeId("n3", 72), Append(after: 2));
 
         Assert.Equal((Second.Next, null), (_core.CurrentTerm, _core.Leader));
+    }
+
+    private static RaftCore Start(LogBuilder own)
+    {
+        var core = new RaftCore(
+            new RaftOptions
+            {
+                Group = LogBuilder.DefaultGroup,
+                Self = new NodeId("n1", 70),
+                ElectionTimeoutTicksMin = 10,
+                ElectionTimeoutTicksMax = 10,
+                HeartbeatTicks = 3,
+                Random = new Random(1),
+            },
+            new PersistentState
+            {
+                HardState = new HardState(Second, null),
+                Last = own.LinkTo(own.Last.Value),
+                Terms = own.Terms,
+                Memberships = LogBuilder.MembershipsOf(own.Entries, LogIndex.Zero),
+            });
+        core.Restore(own.Last);
+        return core;
     }
 
     private AppendEntries Append(ulong after) => new(Second, new LogIndex(after), _theirs[after].Term, [], _theirs.Last, 0);
