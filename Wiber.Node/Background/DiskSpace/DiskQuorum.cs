@@ -34,10 +34,14 @@ internal sealed class DiskQuorum(PeerDisk own, IReadOnlyList<VoterDisk> others, 
 
     /// <summary>
     /// A node keeps a part of its reserve, with which it can free space later. It gives that up only if no majority has
-    /// space, even with the unreachable voters, and if its backlog is known to be small.
+    /// space, even with the unreachable voters, and if its backlog is known to be small. The reports omit uncommitted entries, so
+    /// it also waits while a majority of the others still stores entries.
     /// </summary>
     public bool MayFallBehind(bool isLeader, int unreachable) =>
-        WritableCount + unreachable >= majority || BacklogBytes > own.ReserveBytesPerNode / 4 || (!isLeader && others.Count == 0);
+        WritableCount + unreachable >= majority
+        || others.Count(voter => voter.Disk is not { IsExhausted: true }) >= majority
+        || BacklogBytes > own.ReserveBytesPerNode / 4
+        || (!isLeader && others.Count == 0);
 
     /// <summary>A full follower still replies to heartbeats, but the segments that it holds must not fill this node's disk too.</summary>
     public bool MayHoldLog(NodeId follower) => !own.IsLow || others.All(voter => voter.Id != follower || HasSpace(voter, 0));

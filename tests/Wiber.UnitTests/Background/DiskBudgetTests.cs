@@ -56,11 +56,13 @@ public sealed class DiskBudgetTests
     [Theory]
     [InlineData(100, 0, true, false)]
     [InlineData(-100, 0, true, true)]
-    [InlineData(-600, 0, false, true)]
-    [InlineData(-600, 300, true, true)]
+    [InlineData(-600, 0, true, true)]
+    [InlineData(-Reserve, 0, false, true)]
+    [InlineData(-Reserve, 300, true, true)]
     public void A_node_uses_up_its_reserve_only_if_that_lets_the_cluster_commit(long otherHeadroom, long lag, bool waits, bool limits)
     {
-        var quorum = new DiskQuorum(Yielding("n1", -500, lag).Disk!, [Yielding("n2", 50_000), Yielding("n3", otherHeadroom)], majority: 2);
+        VoterDisk other = otherHeadroom == -Reserve ? Exhausted("n3") : Yielding("n3", otherHeadroom);
+        var quorum = new DiskQuorum(Yielding("n1", -500, lag).Disk!, [Yielding("n2", 50_000), other], majority: 2);
 
         Assert.Equal((waits, limits), (quorum.MayFallBehind(isLeader: false, unreachable: 0), quorum.LimitsProducers));
     }
