@@ -21,6 +21,7 @@ static int RunOne(SimulationCommandLine commandLine, int seed)
     using var output = new StreamWriter(Console.OpenStandardOutput());
     var options = new SimulationOptions(seed, commandLine.Ticks, commandLine.Nodes, commandLine.Mutant)
     {
+        HasDisasters = commandLine.HasDisasters,
         IsClockDrill = commandLine.IsClockDrill,
         IsBootstrapDrill = commandLine.IsBootstrapDrill,
         IsQuotaDrill = commandLine.IsQuotaDrill,
@@ -38,6 +39,7 @@ static int RunMany(SimulationCommandLine commandLine)
         commandLine.FirstSeed, commandLine.Seeds, commandLine.Ticks, commandLine.Nodes, commandLine.Mutant)
     {
         KeepsGoing = commandLine.KeepsGoing,
+        HasDisasters = commandLine.HasDisasters,
         IsClockDrill = commandLine.IsClockDrill,
         IsBootstrapDrill = commandLine.IsBootstrapDrill,
         IsQuotaDrill = commandLine.IsQuotaDrill,
@@ -55,11 +57,12 @@ static int RunMany(SimulationCommandLine commandLine)
 
     string nodes = commandLine.Nodes > 0 ? $" --nodes {commandLine.Nodes}" : "";
     string drill = commandLine.IsQuotaDrill ? " --quotas" : commandLine.IsClockDrill ? " --clocks" : commandLine.IsBootstrapDrill ? " --bootstrap" : "";
+    string disasters = commandLine.HasDisasters ? " --disasters" : "";
     string mutant = commandLine.Mutant != Mutant.None ? $" --mutant {commandLine.Mutant}" : "";
     Console.WriteLine($"seed {failed.Seed}: {failed.Failure}");
     Console.WriteLine(
         $"replay: dotnet run -c Release --project tests/Wiber.Simulation -- "
-        + $"--seed {failed.Seed} --ticks {commandLine.Ticks}{nodes}{drill}{mutant} --trace");
+        + $"--seed {failed.Seed} --ticks {commandLine.Ticks}{nodes}{drill}{disasters}{mutant} --trace");
     return 1;
 }
 

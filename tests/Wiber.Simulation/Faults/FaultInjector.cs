@@ -362,7 +362,7 @@ internal sealed class FaultInjector(
         }
     }
 
-    /// <summary>Hits any number of nodes at once. Only a lost identity or vote counts against the <see cref="LossBudget"/>.</summary>
+    /// <summary>Hits any number of nodes at once. The <see cref="LossBudget"/> limits lost identities, votes and last copies.</summary>
     private void Damage(SimulatedNode[] victims)
     {
         int kind = world.Random.Next(8);
@@ -375,6 +375,7 @@ internal sealed class FaultInjector(
             }
 
             bool mayLose = budget.MayLose(node);
+            bool mayCorruptLog = budget.MayCorruptLog(node);
             switch (kind)
             {
                 case 0:
@@ -384,16 +385,18 @@ internal sealed class FaultInjector(
                     Note("read errors");
                     node.FailLogReads(world.Random.Next(8 * Second));
                     break;
-                case 2 when node.RotEntry(node.Record.LastIndex):
+                case 2 when mayCorruptLog && node.RotEntry(node.Record.LastIndex):
                     Note("bits flipped in the last write");
                     break;
-                case 3 or 4 when node.Rot(path => path.StartsWith(StorageLayout.LogFolder, StringComparison.Ordinal)):
-                case > 4 when node.Rot(path => mayLose || !SimulatedNode.IsIrreplaceable(path)):
+                case 3 or 4 when mayCorruptLog && node.Rot(IsLog):
+                case > 4 when node.Rot(path => SimulatedNode.IsIrreplaceable(path) ? mayLose : mayCorruptLog || !IsLog(path)):
                     Note("bits flipped on disks");
                     break;
             }
         }
     }
+
+    private static bool IsLog(string path) => path.StartsWith(StorageLayout.LogFolder, StringComparison.Ordinal);
 
     private void BreakClock(SimulatedNode node)
     {

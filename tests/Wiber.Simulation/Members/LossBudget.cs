@@ -18,7 +18,7 @@ namespace Wiber.Simulation.Members;
 /// would found anew.
 /// </para>
 /// </summary>
-internal sealed class LossBudget(IReadOnlyList<SimulatedNode> nodes, SafetyChecker checker)
+internal sealed class LossBudget(IReadOnlyList<SimulatedNode> nodes, SafetyChecker checker, bool hasDisasters)
 {
     /// <summary>The member that an operator has asked to remove, as long as it is not known what came of it.</summary>
     public string? BeingRemoved { get; set; }
@@ -39,10 +39,26 @@ internal sealed class LossBudget(IReadOnlyList<SimulatedNode> nodes, SafetyCheck
     }
 
     /// <summary>
-    /// Whether a machine may be reverted to an older copy, whatever it forgets, and however many others are reverted too. A demoted
-    /// voter counts like a lost one, so it must not add to the disks that are lost for good.
+    /// Whether a machine may be reverted to an older copy, however many others are reverted too. A demoted voter counts like a lost
+    /// one, so it must not add to the disks that are lost for good. Without disasters, a majority must know all that it forgets.
     /// </summary>
-    public bool MayRevert(SimulatedNode victim) => MayLose(node => node == victim, victim);
+    public bool MayRevert(SimulatedNode victim) =>
+        MayLose(node => node == victim || (!hasDisasters && IsBehind(node.Record, victim.Record)), victim);
+
+    /// <summary>Whether a bit may flip in a machine's log. Without disasters, each committed entry must keep a copy that elections respect.</summary>
+    public bool MayCorruptLog(SimulatedNode victim)
+    {
+        if (hasDisasters)
+        {
+            return true;
+        }
+
+        SimulatedNode[] others =
+            [.. nodes.Where(node => node != victim && CopyCensus.CountsForElection(checker.MembershipsInForce, node.Name, isUp: false))];
+        LogIndex archived = others.Select(node => node.Record.Previous.Index).DefaultIfEmpty().Max();
+        return !victim.IntactEntries.Where(entry => entry.Index > archived && checker.IsCommitted(entry))
+            .Except(others.SelectMany(node => node.IntactEntries)).Any();
+    }
 
     /// <summary>Whether a member may be removed.</summary>
     public bool MayRemove(string name)
@@ -50,6 +66,9 @@ internal sealed class LossBudget(IReadOnlyList<SimulatedNode> nodes, SafetyCheck
         Membership[] inForce = [.. checker.MembershipsInForce];
         return inForce.Length > 0 && inForce.All(membership => Survives(Without(membership, name), node => node.IsReverted));
     }
+
+    private static bool IsBehind(DurableRecord record, DurableRecord other) =>
+        new LogEnd(record.LastTerm, record.LastIndex) < new LogEnd(other.LastTerm, other.LastIndex) || record.HardState.Term < other.HardState.Term;
 
     private static Membership Without(Membership membership, string name) =>
         membership.FindName(name) is { } member ? membership.Without(member.Id) : membership;

@@ -17,6 +17,8 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
     /// <summary>Whether to print each failure, and continue.</summary>
     public bool KeepsGoing { get; init; }
 
+    public bool HasDisasters { get; init; }
+
     public bool IsClockDrill { get; init; }
 
     public bool IsBootstrapDrill { get; init; }
@@ -51,6 +53,7 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
         {
             var options = new SimulationOptions(seed, ticks, nodes, mutant)
             {
+                HasDisasters = HasDisasters,
                 IsClockDrill = IsClockDrill,
                 IsBootstrapDrill = IsBootstrapDrill,
                 IsQuotaDrill = IsQuotaDrill,

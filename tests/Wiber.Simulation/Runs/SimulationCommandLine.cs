@@ -14,6 +14,7 @@ internal sealed record SimulationCommandLine
           --ticks N        ticks of 10 ms with faults in each run (20000)
           --nodes N        3 or 5; without it the seed chooses
           --keep-going     print every failing seed instead of stopping at the first
+          --disasters      add the faults that no cluster can survive
           --clocks         run the clock drill instead of the other faults
           --bootstrap      run the bootstrap drill instead of the other faults
           --quotas         run the quota drill instead of a cluster
@@ -34,6 +35,8 @@ internal sealed record SimulationCommandLine
     public int? Seed { get; private init; }
 
     public bool KeepsGoing { get; init; }
+
+    public bool HasDisasters { get; private init; }
 
     public bool IsClockDrill { get; private init; }
 
@@ -60,6 +63,7 @@ internal sealed record SimulationCommandLine
             SimulationCommandLine? next = arguments[0] switch
             {
                 "--keep-going" => commandLine with { KeepsGoing = true },
+                "--disasters" => commandLine with { HasDisasters = true },
                 "--clocks" => commandLine with { IsClockDrill = true },
                 "--bootstrap" => commandLine with { IsBootstrapDrill = true },
                 "--quotas" => commandLine with { IsQuotaDrill = true },
@@ -79,7 +83,8 @@ internal sealed record SimulationCommandLine
                 break;
             }
 
-            bool isFlag = arguments[0] is "--trace" or "--keep-going" or "--mutants" or "--clocks" or "--bootstrap" or "--quotas";
+            bool isFlag = arguments[0] is "--trace" or "--keep-going" or "--mutants" or "--disasters"
+                or "--clocks" or "--bootstrap" or "--quotas";
             commandLine = next;
             arguments = arguments[(isFlag ? 1 : 2)..];
         }

@@ -15,6 +15,12 @@ public sealed record SimulationOptions(int Seed, int Ticks, int Nodes = 0, Mutan
         init;
     }
 
+    /// <summary>
+    /// Whether to add the faults that no cluster can survive, which often end a run early: corruption of the last copy of a
+    /// committed entry, and reverts that leave acknowledged entries on a minority. Some mutants need them.
+    /// </summary>
+    public bool HasDisasters { get => field || Mutant != Mutant.None; init; }
+
     /// <summary>Whether to run the bootstrap drill instead of the other faults. It ignores <see cref="Ticks"/>.</summary>
     public bool IsBootstrapDrill { get; init; }
 

@@ -125,7 +125,7 @@ public sealed partial class SimulationRun
 
         _network.Attach(Deliver);
         var file = new ClusterFile(_nodes.Take(voters).Select(node => node.Name), raft);
-        var budget = new LossBudget(_nodes, _checker);
+        var budget = new LossBudget(_nodes, _checker, options.HasDisasters);
         _operator = new ClusterOperator(_world, _nodes, file, budget, calls);
         _faults = new FaultInjector(_world, _nodes, _network, file, budget);
         _bootstrap = options.IsBootstrapDrill ? new BootstrapDrill(_world, _nodes, file, _faults, _network, WaitFor) : null;

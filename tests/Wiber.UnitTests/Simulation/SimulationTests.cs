@@ -26,6 +26,26 @@ public sealed class SimulationTests
         }
     }
 
+    /// <summary>Every fifth seed has reverts.</summary>
+    [Fact]
+    public void A_run_that_a_disaster_ends_early_is_complete_without_disasters()
+    {
+        foreach (SimulationOptions options in Enumerable.Range(1, 20).Select(i => new SimulationOptions(5 * i, Ticks, Nodes: 3)))
+        {
+            SimulationResult result = SimulationRun.Run(options with { HasDisasters = true });
+            Assert.True(result.Failure is null, $"seed {options.Seed}: {result.Failure}");
+            if (result.EarlyEnd is not null)
+            {
+                result = SimulationRun.Run(options);
+                Assert.Null(result.Failure ?? result.EarlyEnd);
+                Assert.Contains(result.Counts, count => count is { Key: "folders reverted", Value: > 0 });
+                return;
+            }
+        }
+
+        Assert.Fail("no disaster has ended a run");
+    }
+
     [Fact]
     public void The_same_seed_gives_the_same_trace_whether_it_is_written_or_not()
     {
