@@ -39,6 +39,7 @@ static int RunMany(SimulationCommandLine commandLine)
         commandLine.FirstSeed, commandLine.Seeds, commandLine.Ticks, commandLine.Nodes, commandLine.Mutant)
     {
         KeepsGoing = commandLine.KeepsGoing,
+        Step = commandLine.Step,
         HasDisasters = commandLine.HasDisasters,
         IsClockDrill = commandLine.IsClockDrill,
         IsBootstrapDrill = commandLine.IsBootstrapDrill,

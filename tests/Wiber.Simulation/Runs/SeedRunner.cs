@@ -17,6 +17,8 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
     /// <summary>Whether to print each failure, and continue.</summary>
     public bool KeepsGoing { get; init; }
 
+    public int Step { get; init; } = 1;
+
     public bool HasDisasters { get; init; }
 
     public bool IsClockDrill { get; init; }
@@ -66,7 +68,7 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
     {
         lock (_gate)
         {
-            seed = firstSeed + _taken;
+            seed = firstSeed + (_taken * Step);
             bool isTaken = (Failed is null || KeepsGoing) && _taken < seeds;
             _taken += isTaken ? 1 : 0;
             return isTaken;

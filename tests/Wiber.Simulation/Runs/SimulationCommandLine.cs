@@ -11,6 +11,7 @@ internal sealed record SimulationCommandLine
 
           --seeds N        how many seeds to run (100)
           --first-seed N   the first of them (1)
+          --step N         the distance between them (1); every fifth seed has reverts, and every tenth small disks
           --ticks N        ticks of 10 ms with faults in each run (20000)
           --nodes N        3 or 5; without it the seed chooses
           --keep-going     print every failing seed instead of stopping at the first
@@ -27,6 +28,8 @@ internal sealed record SimulationCommandLine
     public int Seeds { get; private init; } = 100;
 
     public int FirstSeed { get; private init; } = 1;
+
+    public int Step { get; private init; } = 1;
 
     public int Ticks { get; private init; } = 20_000;
 
@@ -72,6 +75,7 @@ internal sealed record SimulationCommandLine
                 "--mutant" when Enum.TryParse(value, ignoreCase: true, out Mutant mutant) => commandLine with { Mutant = mutant },
                 "--seeds" when isNumber => commandLine with { Seeds = number },
                 "--first-seed" when isNumber => commandLine with { FirstSeed = number },
+                "--step" when number > 0 => commandLine with { Step = number },
                 "--ticks" when isNumber => commandLine with { Ticks = number },
                 "--nodes" when number is 3 or 5 => commandLine with { Nodes = number },
                 "--seed" when isNumber => commandLine with { Seed = number },

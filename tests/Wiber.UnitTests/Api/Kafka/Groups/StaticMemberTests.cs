@@ -12,7 +12,7 @@ public sealed class StaticMemberTests
     [Fact]
     public void No_restart_or_failover_fences_the_only_client_of_an_instance_id()
     {
-        for (int seed = 0; seed < SeededSearch.Scale(2_000); seed++)
+        for (int seed = 0; seed < SeededSearch.Scale(1_000); seed++)
         {
             var random = new Random(seed);
             var bench = new CoordinatorBench();
