@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using Confluent.Kafka;
 using Wiber.Client.Configuration;
@@ -68,12 +69,12 @@ public sealed class MemberRestartTests(MemberRestartTests.Nodes nodes, ITestOutp
             await TestCluster.WaitUntilAsync(
                 () =>
                 {
-                    Assert.All(members, member => Assert.True(member.FatalError is null, $"round {round}: {member}"));
+                    Assert.DoesNotContain(members, member => member.FatalError is not null);
                     return Task.FromResult(members.All(member => member.HasPartition) && members.Chunk(MembersPerGroup)
                         .All(group => group.SelectMany(member => member.PartitionsAt(round)).Distinct().Count() == MembersPerGroup));
                 },
                 $"the messages of round {round}",
-                () => Task.FromResult(string.Join<Member>("; ", members)));
+                () => Task.FromResult(string.Join<Member>('\n', members)));
         }
     }
 
@@ -89,7 +90,11 @@ public sealed class MemberRestartTests(MemberRestartTests.Nodes nodes, ITestOutp
         AutoOffsetReset = AutoOffsetReset.Earliest,
         SessionTimeoutMs = protocol == GroupProtocol.Classic ? SessionTimeoutMs : null,
         HeartbeatIntervalMs = protocol == GroupProtocol.Classic ? SessionTimeoutMs / 6 : null,
+
+        // A member that does not confirm a revocation holds its partitions this long.
+        MaxPollIntervalMs = 4 * SessionTimeoutMs,
         ReconnectBackoffMaxMs = 500,
+        Debug = "cgrp",
     };
 
     public sealed class Nodes : KafkaNodes
@@ -102,6 +107,9 @@ public sealed class MemberRestartTests(MemberRestartTests.Nodes nodes, ITestOutp
     /// <summary>One consumer after the other with the same settings, on a thread of its own.</summary>
     private sealed class Member
     {
+        private const int LogLinesMax = 20;
+
+        private readonly ConcurrentQueue<string> _log = new();
         private readonly string _topic;
         private readonly ConsumerConfig _config;
         private readonly int[] _rounds = [.. Enumerable.Repeat(-1, MembersPerGroup)];
@@ -138,7 +146,8 @@ public sealed class MemberRestartTests(MemberRestartTests.Nodes nodes, ITestOutp
         }
 
         public override string ToString() =>
-            $"{_config.GroupId} {_config.GroupInstanceId}: assigned {HasPartition}, rounds {string.Join(',', _rounds)}, {FatalError}";
+            $"{_config.GroupId} {_config.GroupInstanceId}: assigned {HasPartition}, rounds {string.Join(',', _rounds)}, {FatalError}\n"
+            + string.Join('\n', _log);
 
         private Task Start() => Task.Factory.StartNew(Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
@@ -146,7 +155,7 @@ public sealed class MemberRestartTests(MemberRestartTests.Nodes nodes, ITestOutp
         {
             using IConsumer<Null, int> consumer = new ConsumerBuilder<Null, int>(_config)
                 .SetErrorHandler((_, error) => Note(error))
-                .SetLogHandler((_, _) => { })
+                .SetLogHandler((_, line) => Log(line.Message))
                 .Build();
             consumer.Subscribe(_topic);
             while (!_isStopping && FatalError is null)
@@ -166,6 +175,20 @@ public sealed class MemberRestartTests(MemberRestartTests.Nodes nodes, ITestOutp
             if (!_crashes)
             {
                 Guard(consumer.Close);
+            }
+        }
+
+        private void Log(string line)
+        {
+            if (line.Contains("GET_ASSIGNMENT", StringComparison.Ordinal))
+            {
+                return;
+            }
+
+            _log.Enqueue($"{Environment.TickCount64} {line}");
+            if (_log.Count > LogLinesMax)
+            {
+                _log.TryDequeue(out _);
             }
         }
 
