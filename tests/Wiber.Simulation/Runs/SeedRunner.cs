@@ -17,6 +17,10 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
     /// <summary>Whether to print each failure, and continue.</summary>
     public bool KeepsGoing { get; init; }
 
+    public int Step { get; init; } = 1;
+
+    public bool HasDisasters { get; init; }
+
     public bool IsClockDrill { get; init; }
 
     public bool IsBootstrapDrill { get; init; }
@@ -51,6 +55,7 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
         {
             var options = new SimulationOptions(seed, ticks, nodes, mutant)
             {
+                HasDisasters = HasDisasters,
                 IsClockDrill = IsClockDrill,
                 IsBootstrapDrill = IsBootstrapDrill,
                 IsQuotaDrill = IsQuotaDrill,
@@ -63,7 +68,7 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
     {
         lock (_gate)
         {
-            seed = firstSeed + _taken;
+            seed = firstSeed + (_taken * Step);
             bool isTaken = (Failed is null || KeepsGoing) && _taken < seeds;
             _taken += isTaken ? 1 : 0;
             return isTaken;

@@ -11,9 +11,11 @@ internal sealed record SimulationCommandLine
 
           --seeds N        how many seeds to run (100)
           --first-seed N   the first of them (1)
+          --step N         the distance between them (1); every fifth seed has reverts, and every tenth small disks
           --ticks N        ticks of 10 ms with faults in each run (20000)
           --nodes N        3 or 5; without it the seed chooses
           --keep-going     print every failing seed instead of stopping at the first
+          --disasters      add the faults that no cluster can survive
           --clocks         run the clock drill instead of the other faults
           --bootstrap      run the bootstrap drill instead of the other faults
           --quotas         run the quota drill instead of a cluster
@@ -27,6 +29,8 @@ internal sealed record SimulationCommandLine
 
     public int FirstSeed { get; private init; } = 1;
 
+    public int Step { get; private init; } = 1;
+
     public int Ticks { get; private init; } = 20_000;
 
     public int Nodes { get; private init; }
@@ -34,6 +38,8 @@ internal sealed record SimulationCommandLine
     public int? Seed { get; private init; }
 
     public bool KeepsGoing { get; init; }
+
+    public bool HasDisasters { get; private init; }
 
     public bool IsClockDrill { get; private init; }
 
@@ -60,6 +66,7 @@ internal sealed record SimulationCommandLine
             SimulationCommandLine? next = arguments[0] switch
             {
                 "--keep-going" => commandLine with { KeepsGoing = true },
+                "--disasters" => commandLine with { HasDisasters = true },
                 "--clocks" => commandLine with { IsClockDrill = true },
                 "--bootstrap" => commandLine with { IsBootstrapDrill = true },
                 "--quotas" => commandLine with { IsQuotaDrill = true },
@@ -68,6 +75,7 @@ internal sealed record SimulationCommandLine
                 "--mutant" when Enum.TryParse(value, ignoreCase: true, out Mutant mutant) => commandLine with { Mutant = mutant },
                 "--seeds" when isNumber => commandLine with { Seeds = number },
                 "--first-seed" when isNumber => commandLine with { FirstSeed = number },
+                "--step" when number > 0 => commandLine with { Step = number },
                 "--ticks" when isNumber => commandLine with { Ticks = number },
                 "--nodes" when number is 3 or 5 => commandLine with { Nodes = number },
                 "--seed" when isNumber => commandLine with { Seed = number },
@@ -79,7 +87,8 @@ internal sealed record SimulationCommandLine
                 break;
             }
 
-            bool isFlag = arguments[0] is "--trace" or "--keep-going" or "--mutants" or "--clocks" or "--bootstrap" or "--quotas";
+            bool isFlag = arguments[0] is "--trace" or "--keep-going" or "--mutants" or "--disasters"
+                or "--clocks" or "--bootstrap" or "--quotas";
             commandLine = next;
             arguments = arguments[(isFlag ? 1 : 2)..];
         }
