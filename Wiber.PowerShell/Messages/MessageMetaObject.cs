@@ -2,7 +2,9 @@ using System.Collections;
 using System.Dynamic;
 using System.Linq.Expressions;
 using System.Management.Automation;
+using Microsoft.PowerShell.Commands;
 using Wiber.PowerShell.Parameters;
+using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Messages;
 
@@ -28,17 +30,27 @@ internal sealed class MessageMetaObject(Expression parameter, WiberMessage messa
         return binder.FallbackSetMember(this, value, IfPayloadHas(binder.Name, write, binder.FallbackSetMember(this, value)));
     }
 
-    /// <exception cref="MethodException">The payload is invalid JSON. Where-Object would take any other exception for a null value.</exception>
-    public static bool PayloadHas(WiberMessage message, string name) => Argument.Base(message.Payload) switch
+    private static bool PayloadHas(WiberMessage message, string name)
     {
-        JsonPayload or PSCustomObject => PSObject.AsPSObject(message.Payload).Properties[name] is not null,
-        IDictionary table => table.Contains(name),
+        try
+        {
+            return Argument.Base(message.Payload) switch
+            {
+                JsonPayload or PSCustomObject => PSObject.AsPSObject(message.Payload).Properties[name] is not null,
+                IDictionary table => table.Contains(name),
 
-        // PowerShell gives every object these two, so that one result can be counted like a list.
-        InvalidJson invalid when name.ToUpperInvariant() is not ("COUNT" or "LENGTH") =>
-            throw new MethodException($"{message.Topic}[{message.Partition}]@{message.Offset}: {invalid.Rejection}"),
-        _ => false,
-    };
+                // PowerShell gives every object these two, so that one result can be counted like a list.
+                InvalidJson invalid when name.ToUpperInvariant() is not ("COUNT" or "LENGTH") =>
+                    throw new MethodException($"{message.Topic}[{message.Partition}]@{message.Offset}: {invalid.Rejection}"),
+                _ => false,
+            };
+        }
+        catch (MethodException error) when (EngineInternals.CurrentCommand is not (WhereObjectCommand or ForEachObjectCommand))
+        {
+            // These two cmdlets take every other exception for a null value, and Select-Object takes this one for it.
+            throw new InvalidDataException(error.Message, error);
+        }
+    }
 
     private Expression Message => Expression.Convert(Expression, typeof(WiberMessage));
 

@@ -254,7 +254,7 @@ public sealed class SendWiberMessageCommand : ClusterCommand
     {
         Dictionary<string, object> bound = MyInvocation.BoundParameters;
         _isTopicGiven = bound.ContainsKey(nameof(Topic));
-        if (_isTopicGiven && string.IsNullOrEmpty(Topic))
+        if (_isTopicGiven && Argument.Base(bound[nameof(Topic)]) is null or "")
         {
             throw NoTopic();
         }

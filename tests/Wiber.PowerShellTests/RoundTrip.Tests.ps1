@@ -69,7 +69,6 @@ BeforeAll {
         }
         $equal, $rejected = @($results.Result -eq 'Equal').Count, @($results.Result -eq 'Rejected').Count
         Write-Host "$(@($results.Name | Select-Object -Unique).Count) sources: $equal values arrived equal, and $rejected were rejected"
-        Write-Host "rejected: $(($results | Where-Object Result -EQ Rejected).Name | Select-Object -Unique)"
         $results | Where-Object Result -NotIn Equal, Rejected | ForEach-Object { "$($_.Name): $($_.Result)" } | Should -BeNullOrEmpty
         $equal | Should -BeGreaterThan $EqualMin
     }
@@ -255,7 +254,7 @@ Write-Warning a -WarningAction Continue 3>&1
 [pscredential]::new('ana', [securestring]::new())
 [random]::new()
 [ref] 1
-(Get-Item rows.csv | Add-Member Hash (Get-FileHash rows.csv) -PassThru)
+@{ File = Get-Item rows.csv | Add-Member Hash (Get-FileHash rows.csv) -PassThru }
 [regex]::Match('a1', '\d')
 [regex]::Match('a1', '(a)(\d)').Groups
 [sbyte[]] (-1, 1)
@@ -349,7 +348,7 @@ Describe 'A typed value' {
                 $m, $alone = Get-WiberMessage dated
                 $run = [scriptblock]::Create("`$ErrorActionPreference = 'Stop'; $script")
                 if ($script -in $casts) { (& $run).Ticks | Should -Be $due.Ticks -Because $script }
-                else { $run | Should -Throw '*is already a date*' -Because $script }
+                else { { & $run } | Should -Throw '*is already a date*' -Because $script }
             }
         }
     }
@@ -451,6 +450,7 @@ Describe 'A message' {
     It 'fails a filter if its JSON is invalid' {
         Send-WiberMessage broken '{"Department":' -Headers @{ 'content-type' = 'application/json' }
         { Receive-WiberMessage broken -Group g | Where-Object Department -EQ IT | ForEach-Object { } } | Should -Throw '*cannot be read as JSON*'
+        { Get-WiberMessage broken | Select-Object Department } | Should -Throw '*broken?0?@0*cannot be read as JSON*'
         (Get-WiberConsumerGroup g).Lag | Should -Be 1
         (Get-WiberMessage broken).Count | Should -Be 1
     }
@@ -491,7 +491,7 @@ Describe 'Rejected inputs' {
 Describe 'An ordinary table' {
     It 'is sent without its empty rows' {
         'Number,Customer', 'A1,ana', ',', ' , ' | ConvertFrom-Csv | Send-WiberMessage sheet -Key { $_.Customer } -ErrorAction Stop
-        'Topic,Payload', ',', ',lost', 'sheet,text' | ConvertFrom-Csv | Send-WiberMessage -ErrorVariable errors 2> $null
+        'Topic,Payload,Key', ',,', ',lost,k', 'sheet,text,k' | ConvertFrom-Csv | Send-WiberMessage -ErrorVariable errors 2> $null
         "$errors" | Should -BeLike 'input 2 (*): -Topic is null or empty'
         (Get-WiberMessage sheet).GetText() | Should -Be '{"Number":"A1","Customer":"ana"}', 'text'
     }

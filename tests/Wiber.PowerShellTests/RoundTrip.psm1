@@ -129,7 +129,7 @@ function ConvertTo-Canonical {
     if ($Value -is [Xml.Linq.XNode]) { return ConvertTo-Canonical $Value.ToString([Xml.Linq.SaveOptions]::DisableFormatting) }
     foreach ($type in $textTypes) { if ($Value -is $type) { return ConvertTo-Canonical $Value.ToString() } }
 
-    if ($Value -is [byte[]]) { return $Nested ? (ConvertTo-Canonical ([Convert]::ToBase64String($Value))) : "bytes $Value" }
+    if ($Value.GetType() -eq [byte[]]) { return $Nested ? (ConvertTo-Canonical ([Convert]::ToBase64String($Value))) : "bytes $Value" }
     if ($Value -is [IO.FileSystemInfo] -and -not $Nested) { return ConvertTo-Canonical $Value.FullName }
     if ($Value -is [ValueType] -and $Value.GetType().GetInterface('INumber`1')) { return "number $(ConvertTo-CanonicalNumber $Value)" }
     if ($Value -is [Newtonsoft.Json.Linq.JValue]) { return ConvertTo-Canonical $Value.get_Value() -Nested }
