@@ -13,6 +13,7 @@ namespace Wiber.PowerShell.Messages;
 internal sealed class DeferredCommit(WiberCommand cmdlet, CommitGuard guard)
 {
     private readonly nint _exceptionAtStart = Marshal.GetExceptionPointers();
+    private readonly object? _exitCodeAtStart = cmdlet.GetVariableValue("global:LASTEXITCODE");
     private readonly bool _hasSimpleStage =
         EngineInternals.FindStages(cmdlet.CommandRuntime).Any(each => each is { Cmdlet: null, IsOuter: false });
 
@@ -52,6 +53,13 @@ internal sealed class DeferredCommit(WiberCommand cmdlet, CommitGuard guard)
         if (exception != 0 && exception != _exceptionAtStart)
         {
             return "break or continue ended the pipeline";
+        }
+
+        // A block can have turned off the error for the pipeline's own program. Each assignment boxes the code again.
+        object? exitCode = cmdlet.GetVariableValue("global:LASTEXITCODE");
+        if (_hasSimpleStage && exitCode is int and not 0 && !ReferenceEquals(exitCode, _exitCodeAtStart))
+        {
+            return $"a program exited with {exitCode}";
         }
 
         if (cmdlet.GetVariableValue("?") is false && _hasSimpleStage)

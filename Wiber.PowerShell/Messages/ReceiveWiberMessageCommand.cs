@@ -23,6 +23,8 @@ namespace Wiber.PowerShell.Messages;
 ///
 /// With -Queue, the cmdlet does the same as a worker of a queue: any number of workers share the messages, even of one partition,
 /// and only messages with the same key keep their order. Without -Wait, it returns when the queue has no message for it.
+/// While another member of the group or queue holds unfinished messages, the cmdlet first waits for up to that member's session timeout
+/// plus 5 seconds, even with -Timeout.
 ///
 /// If every later command finishes one message before it takes the next, as ForEach-Object and Send-WiberMessage do, the messages are
 /// committed as they finish (with -Group, about once a second). Otherwise they are committed when the whole pipeline has ended without

@@ -505,7 +505,8 @@ public sealed class SendWiberMessageCommand : ClusterCommand
         if (Argument.Base(input) is not WiberGroupMessage && _template!.ReadRow(input) is { HasPayload: true } row
             && row[nameof(Message.Offset)] is not null)
         {
-            _copies.Add(result, Argument.Base(row[nameof(Message.Key)]));
+            // With -Key, the row's own key is not the one that was sent.
+            _copies.Add(result, Key is null ? Argument.Base(row[nameof(Message.Key)]) : null);
         }
     }
 

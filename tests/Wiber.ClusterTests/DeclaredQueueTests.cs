@@ -146,7 +146,7 @@ public sealed class DeclaredQueueTests(ThreeStrictNodes shared) : IClassFixture<
 
         await _cluster.KillAllAsync();
         await _cluster.StartAllAsync();
-        Assert.Matches(@"\d +1 +0\n", (await RunAsync("queue history followed")).Output);
+        Assert.Matches(@"\dZ +1 +0\n", (await RunAsync("queue history followed")).Output);
     }
 
     [Fact]

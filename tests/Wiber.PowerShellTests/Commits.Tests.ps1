@@ -209,6 +209,15 @@ Describe 'A consumer' {
         (Get-Variable LASTEXITCODE -Scope Global).GetType() | Should -Be ([psvariable])
     }
 
+    It 'commits nothing if the program of its pipeline fails after a block has allowed exit codes' {
+        $shape = {
+            Receive-WiberMessage @from | Sort-Object Offset | ForEach-Object { $PSNativeCommandUseErrorActionPreference = $false; $_.Payload } |
+                & $program[0] $program[1] ($IsWindows ? 'more > nul & exit 7' : 'cat > /dev/null; exit 7')
+        }
+        "$(Invoke-Shape $shape)" | Should -BeLike '*not committed*exited with 7*'
+        Get-Committed | Should -Be 0
+    }
+
     It 'sees an error that is already the newest in $Error' {
         $failure = [InvalidOperationException]::new('down')
         Write-Error -Exception $failure -ErrorAction SilentlyContinue

@@ -174,8 +174,8 @@ Describe 'Binding' {
                         $argument = @{ $parameter.Name = $value }
                         $rejected = try { & $cmdlet @argument -Unknown } catch { $_.Exception.ParameterName }
 
-                        # A key can be empty, and a restore can keep no token.
-                        $isValid = $null -ne $value -and "$cmdlet -$($parameter.Name)" -match '-Wiber(Message|DeadLetter) -Key$| -KeepTokens$'
+                        # A key can be empty, and a restore can keep no token. The topic of an empty row is checked after binding.
+                        $isValid = $null -ne $value -and "$cmdlet -$($parameter.Name)" -match '-Wiber(Message|DeadLetter) -Key$| -KeepTokens$|^Send-WiberMessage -Topic$'
                         if ($rejected -ne $parameter.Name -and -not $isValid) {
                             "$cmdlet -$($parameter.Name) $(ConvertTo-Json $value)"
                         }
@@ -185,6 +185,7 @@ Describe 'Binding' {
 
             $seen.Count | Should -BeGreaterThan 100
             $accepted -join "`n" | Should -BeNullOrEmpty
+            { 1 | Send-WiberMessage '' } | Should -Throw '-Topic is null or empty'
         }
 
         It 'is rejected in <_>' -ForEach @(

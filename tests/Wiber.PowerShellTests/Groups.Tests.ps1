@@ -111,12 +111,15 @@ Describe 'A member' {
         $action = $_
         New-WiberTopic "abandoned-$action" -MessageBytesMax 3 | Out-Null
         Send-WiberMessage "source-$action" 'far too long'
-        {
+        $failure = {
             Receive-WiberMessage "source-$action" -Group "abandoning-$action" | ForEach-Object {
                 $text = $_.Payload
                 foreach ($once in 1) { & { $text; continue } | Send-WiberMessage "abandoned-$action" -ErrorAction $action 2> $null }
             }
-        } | Should -Throw -ErrorId 'NotCommitted,*'
+        } | Should -Throw -PassThru
+
+        # On a busy machine, the rejection can arrive before the jump.
+        $failure.FullyQualifiedErrorId | Should -Match ($action -eq 'Stop' ? '^(NotCommitted|TooLarge),' : '^NotCommitted,')
         (Receive-Committed "source-$action" -Group "abandoning-$action").Payload | Should -Be 'far too long'
     }
 

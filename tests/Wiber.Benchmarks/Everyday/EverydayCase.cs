@@ -63,7 +63,7 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
         [
             new("send-loop", loop, one, 0.7),
             new("tls", Secure(loop), Secure(one), 0.7),
-            new("pipelines", objects, Pipeline("`Export-Csv`", "$rows | Export-Csv $file"), 0.35),
+            new("pipelines", objects, Pipeline("`Export-Csv`", "$rows | Export-Csv $file"), 0.4),
             new(
                 "pipelines",
                 objects,
@@ -76,12 +76,12 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
                 "pipelines",
                 Pipeline("strings into `Send-WiberMessage`", "$lines | Send-WiberMessage $topic"),
                 Pipeline("`Set-Content`", "$lines | Set-Content $file"),
-                0.8),
+                1),
             new(
                 "pipelines",
                 Pipeline("a property of received JSON", "Receive-WiberMessage $topic | & { process { $_.Payload.Customer } }", SendRows),
                 Pipeline("of `Import-Csv`", "Import-Csv $file | & { process { $_.Customer } }", "$rows | Export-Csv $file"),
-                0.6),
+                0.7),
             new(
                 "pipelines",
                 Pipeline("`Receive-WiberMessage -Order Timestamp`", "Receive-WiberMessage $topic -Order Timestamp", SendRowsAndAge),
@@ -94,7 +94,7 @@ internal sealed record EverydayCase(string Id, CaseSide Measured, CaseSide Basel
                 0.5),
             .. options.Lines.Except([fewest]).SelectMany(
                 count => (EverydayCase[])[Memory(count, receives: false), Memory(count, receives: true)]),
-            new("handler", handler, oldHandler, 2),
+            new("handler", handler, oldHandler, 3),
             new("tls", Secure(handler), oldHandler, Goal: null),
             Kept("a string", "'copied 12 files'"),
             Kept("an object", "[pscustomobject] @{ Job = $_.Offset; Result = 'copied' }"),

@@ -103,7 +103,9 @@ internal sealed class PublishResponseTarget : FuzzTarget
             PublishFrameAnswer header = PublishFrame.ReadAnswer(input.Bytes);
             PublishFramePlace place = PublishFrame.ReadStored(input.Bytes, out string? id);
             byte[] again = Encode(header, place, id);
-            Require(PublishFrame.ReadAnswer(again) == header with { RetryAfterSeconds = 0 }, "the header, encoded again");
+
+            // A successful response has the flags of its position in the bytes of the retry delay.
+            Require(PublishFrame.ReadAnswer(again) with { RetryAfterSeconds = header.RetryAfterSeconds } == header, "the header, encoded again");
             Require(PublishFrame.ReadStored(again, out string? idAgain) == place && idAgain == id, "the position, encoded again");
             return Verdict.Accepted;
         }

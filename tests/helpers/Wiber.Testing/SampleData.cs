@@ -65,7 +65,7 @@ public static class SampleData
         IEnumerable<string> names = topics.Select(topic => topic.Topic)
             .Except([KafkaTopic, ConditionSampleData.Topic, JobSampleData.Name, .. WorkerSampleData.Topics, .. TeamSampleData.Topics])
             .Except([.. LockSampleData.Topics, .. OutputSampleData.Topics, .. QueueSampleData.Topics, .. JobStateSampleData.Topics])
-            .Except(RunSampleData.Topics);
+            .Except([.. RunSampleData.Topics, .. TopicsOfDeclarations]);
         Check("topics", "bulk, plain, produced, shared", string.Join(", ", names.Order()));
         TopicDescription plain = await client.GetTopicAsync("plain");
         Check("settings of plain", (1_000L, 4_096), (plain.RetentionMessages, plain.MessageBytesMax));
@@ -111,6 +111,9 @@ public static class SampleData
             }
         }
     }
+
+    /// <summary>From release 0.9.0 on, these two queues are declared, which creates their topics.</summary>
+    private static string[] TopicsOfDeclarations => ["nightly.dead", "nightly.job-output", "team.tasks.dead", "team.tasks.job-output"];
 
     private static OutgoingMessage Plain(int number) => OutgoingMessage.Text($"plain {number} é€") with
     {

@@ -92,12 +92,12 @@ internal sealed partial class ModelQueue
         }
     }
 
-    /// <summary>Checks, after retention has done all its work, that no job of a declared queue keeps more than itself.</summary>
+    /// <summary>Checks, after retention has done all its work, that a declared queue keeps only the jobs that it must.</summary>
     public void CheckNothingIsOverdue()
     {
-        // Jobs with a row give up their messages in the order in which they ended, so one that is unread delays the later ones.
-        long heldFromUs = Jobs.Values.Where(job => !isRead(job.Position)).Min(job => job.Copy?.StartedUs ?? job.EndedUs) ?? long.MaxValue;
-        foreach (ModelJob job in Policy.IsDeclared ? Current.Where(job => !job.IsOpen && isRead(job.Position)) : [])
+        // Jobs with a row give up their messages in the order in which they ended, so one that retention has not reached delays the later ones.
+        long heldFromUs = Jobs.Values.Where(job => !IsReached(job)).Min(job => job.Copy?.StartedUs ?? job.EndedUs) ?? long.MaxValue;
+        foreach (ModelJob job in Policy.IsDeclared ? Current.Where(job => !job.IsOpen && IsReached(job)) : [])
         {
             Assert.False(
                 (job.Removal is null || (job.Letter is not null && !WasUndeclared))
@@ -119,6 +119,11 @@ internal sealed partial class ModelQueue
         : job.State == JobStatus.Done && Jobs.Values.Any(later =>
             later is { MayBeForgotten: true, Removal: Removal.Deleted } && later.Position.Partition == job.Position.Partition
             && later.Position.Offset > job.Position.Offset && WasUndeclared));
+
+    /// <summary>Retention stops at an unread job, and at a done job whose record shows that it ended recently.</summary>
+    private bool IsReached(ModelJob job) => isRead(job.Position) && !Jobs.Values.Any(done =>
+        done is { State: JobStatus.Done, Removal: null, Record: { } record } && !HasExpired(record.StoredUs + RetentionSlackUs)
+        && done.Position.Partition == job.Position.Partition && done.Position.Offset <= job.Position.Offset);
 
     private bool KeepsMessage(ModelJob job) => Policy.IsDeclared && job.Copy is null && job.State switch
     {
