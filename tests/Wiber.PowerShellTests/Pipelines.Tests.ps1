@@ -66,7 +66,7 @@ Describe 'Sending' {
     It 'refuses text that was cut within an emoji, and sends the rest' {
         $refused = $null
         'first', "$([char] 0xd83d)", @{ text = "$([char] 0xd83d)" }, 'last' | Send-WiberMessage cut -ErrorAction SilentlyContinue -ErrorVariable refused
-        $refused | Should -HaveCount 2
+        $refused[0].TargetObject | Should -HaveCount 2
         $refused[0].Exception.Message | Should -BeLike '*unpaired surrogate*'
         (Receive-WiberMessage cut).Payload | Should -Be 'first', 'last'
     }
