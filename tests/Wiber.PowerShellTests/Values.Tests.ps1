@@ -296,7 +296,7 @@ Describe 'The CLI' -Tag NotOnWine {
         $previous, $env:TZ = $env:TZ, 'Etc/GMT-2'
         $tomorrow = [datetime]::UtcNow.AddDays(1).ToString('yyyy-MM-dd')
         try { $sent = Invoke-Cli send zoned x --at "${tomorrow}T09:00" } finally { $env:TZ = $previous }
-        $sent | Should -BeLike "* until $tomorrow 07:00:00.000"
+        $sent | Should -BeLike "* until $tomorrow 07:00:00.000Z"
     }
 
     It 'rejects a delay of 1M' {
