@@ -14,8 +14,7 @@ internal sealed class DeferredCommit(WiberCommand cmdlet, CommitGuard guard)
 {
     private readonly nint _exceptionAtStart = Marshal.GetExceptionPointers();
     private readonly object? _exitCodeAtStart = cmdlet.GetVariableValue("global:LASTEXITCODE");
-    private readonly bool _hasSimpleStage =
-        EngineInternals.FindStages(cmdlet.CommandRuntime).Any(each => each is { Cmdlet: null, IsOuter: false });
+    private readonly PipelineStage[] _stages = [.. EngineInternals.FindStages(cmdlet.CommandRuntime).Where(each => !each.IsOuter)];
 
     /// <summary>Whether the cmdlet has written all of its messages, so that the end blocks of later commands run.</summary>
     public bool HasEnded { get; set; }
@@ -57,12 +56,12 @@ internal sealed class DeferredCommit(WiberCommand cmdlet, CommitGuard guard)
 
         // A block can have turned off the error for the pipeline's own program. Each assignment boxes the code again.
         object? exitCode = cmdlet.GetVariableValue("global:LASTEXITCODE");
-        if (_hasSimpleStage && exitCode is int and not 0 && !ReferenceEquals(exitCode, _exitCodeAtStart))
+        if (_stages.Any(each => each.IsProgram) && exitCode is int and not 0 && !ReferenceEquals(exitCode, _exitCodeAtStart))
         {
             return $"a program exited with {exitCode}";
         }
 
-        if (cmdlet.GetVariableValue("?") is false && _hasSimpleStage)
+        if (cmdlet.GetVariableValue("?") is false && _stages.Any(each => each.Cmdlet is null))
         {
             return "the last statement of the pipeline failed";
         }

@@ -48,7 +48,7 @@ internal static class EngineInternals
     private static readonly MemberInfo? StopperLock = Find(Core + "Runspaces.PipelineStopper", "_syncRoot", Handlers);
     private static readonly MemberInfo? StopperStack = Find(Core + "Runspaces.PipelineStopper", "_stack", Handlers);
     private static readonly MemberInfo? Stop = Find(Core + "Runspaces.PipelineStopper", "Stop", Handlers);
-    private static readonly MemberInfo? NativeProcess = Find(Core + "NativeCommandProcessor", "_nativeProcess", Handlers);
+    private static readonly MemberInfo? NativeProcess = Find(Core + "NativeCommandProcessor", "_nativeProcess", Consumers | Handlers);
     private static readonly MemberInfo? State = Find(Core + "ExecutionContext", "SessionState", Consumers | Handlers);
     private static readonly MemberInfo? TopState = Find(Core + "ExecutionContext", "TopLevelSessionState", Consumers | Handlers);
     private static readonly MemberInfo? GlobalScope = Find(Core + "SessionStateInternal", "GlobalScope", Consumers | Handlers);
@@ -155,7 +155,8 @@ internal static class EngineInternals
 
     /// <summary>Returns the commands that a cmdlet's output reaches, also through the function or script that calls it.</summary>
     public static IEnumerable<PipelineStage> FindStages(ICommandRuntime runtime) => FindProcessors(runtime).Select(each =>
-        new PipelineStage(Read(each, Command) as PSCmdlet, $"{each}", Read(each, Runtime, Processor) != Read(runtime, Processor)));
+        new PipelineStage(
+            Read(each, Command) as PSCmdlet, $"{each}", Read(each, Runtime, Processor) != Read(runtime, Processor), IsProgram(each)));
 
     /// <summary>Returns the cmdlets and advanced functions among <see cref="FindStages"/>.</summary>
     public static IEnumerable<PSCmdlet> FindDownstream(ICommandRuntime runtime) =>
@@ -184,7 +185,7 @@ internal static class EngineInternals
             return
             [
                 .. ReadAll(stopper, StopperStack).SelectMany(pipeline => ReadAll(pipeline, Commands))
-                    .Where(NativeProcess!.DeclaringType!.IsInstanceOfType).Select(each => Read(each, NativeProcess)).OfType<Process>(),
+                    .Where(IsProgram).Select(each => Read(each, NativeProcess)).OfType<Process>(),
             ];
         }
     }
@@ -217,6 +218,8 @@ internal static class EngineInternals
             }
         }
     }
+
+    private static bool IsProgram(object processor) => NativeProcess!.DeclaringType!.IsInstanceOfType(processor);
 
     private static IEnumerable<object> FindProcessors(ICommandRuntime runtime)
     {
@@ -255,7 +258,8 @@ internal static class EngineInternals
 /// <param name="Cmdlet">Null for a program, and for a function or script without CmdletBinding.</param>
 /// <param name="Text">Its name, or the text of a script block.</param>
 /// <param name="IsOuter">Whether it belongs to the pipeline of a caller, which ends after the cmdlet's own.</param>
-internal sealed record PipelineStage(PSCmdlet? Cmdlet, string Text, bool IsOuter);
+/// <param name="IsProgram">Whether it is a native program.</param>
+internal sealed record PipelineStage(PSCmdlet? Cmdlet, string Text, bool IsOuter, bool IsProgram);
 
 /// <summary>The features that need private members of PowerShell.</summary>
 [Flags]
