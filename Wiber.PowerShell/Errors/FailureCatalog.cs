@@ -250,7 +250,11 @@ internal static class FailureCatalog
 /// <param name="Category">The kind.</param>
 /// <param name="Action">What to do about it.</param>
 /// <param name="EndsPipeline">True if there is no use in going on with the next input.</param>
-internal sealed record Failure(string Id, ErrorCategory Category, string Action, bool EndsPipeline = false);
+internal sealed record Failure(string Id, ErrorCategory Category, string Action, bool EndsPipeline = false)
+{
+    /// <summary>Whether it leaves work undone, so that the host shows it even if the error preference hides errors.</summary>
+    public bool OverridesSilence { get; init; }
+}
 
 /// <summary>A cmdlet cannot do what it was asked for, for a reason of its own and not of the cluster.</summary>
 public sealed class CommandException : Exception

@@ -7,8 +7,8 @@ using Wiber.PowerShell.Pipeline;
 namespace Wiber.PowerShell.Handlers;
 
 /// <summary>
-/// The <c>$LASTEXITCODE</c> of a handler or a consumer. It finds a nonzero <c>exit</c> whose code is never read. Create it on the
-/// runspace's thread.
+/// The <c>$LASTEXITCODE</c> of a handler or a consumer. It finds a nonzero exit code that neither stops the script nor is read. Create it
+/// on the runspace's thread.
 /// </summary>
 /// <remarks>
 /// PowerShell catches a script's exit itself, and sets the variable as it does for a program, whose error the block may have caught.
@@ -16,6 +16,8 @@ namespace Wiber.PowerShell.Handlers;
 /// </remarks>
 internal sealed class ExitCodeVariable : PSVariable, IDisposable
 {
+    public const string ProgramErrors = "PSNativeCommandUseErrorActionPreference";
+
     private readonly int _thread = Environment.CurrentManagedThreadId;
 
     /// <summary>Exits that have not set the variable yet. A <c>finally</c> block can run other scripts meanwhile.</summary>
@@ -28,11 +30,11 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
     private ScriptExit? _overwritten;
     private object? _writer;
 
-    public ExitCodeVariable()
-        : this(value: null) => AppDomain.CurrentDomain.FirstChanceException += OnException;
+    public ExitCodeVariable(object? value = null)
+        : this("LASTEXITCODE", value) => AppDomain.CurrentDomain.FirstChanceException += OnException;
 
-    private ExitCodeVariable(object? value)
-        : base("LASTEXITCODE", value)
+    private ExitCodeVariable(string name, object? value)
+        : base(name, value)
     {
     }
 
@@ -68,13 +70,14 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
             {
                 _unwinding.TryPop(out _);
                 _unread = exit.Code is 0 || CallSite.IsStatusTested(exit.Call!) ? null : exit;
-                _writer = EngineInternals.CurrentCommand;
             }
             else
             {
                 WasSetByProgram = true;
+                _unread = value is int and not 0 && IsUnhandledProgramError() ? new ScriptExit(value) : null;
             }
 
+            _writer = EngineInternals.CurrentCommand;
             base.Value = value;
         }
     }
@@ -96,6 +99,14 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
 
     public void Dispose() => AppDomain.CurrentDomain.FirstChanceException -= OnException;
 
+    /// <summary>With any preference but Stop, the script continues after the program's error, and may hide it.</summary>
+    private static bool IsUnhandledProgramError()
+    {
+        PSVariableIntrinsics variables = EngineInternals.CurrentSession.PSVariable;
+        LanguagePrimitives.TryConvertTo(variables.GetValue("ErrorActionPreference"), out ActionPreference preference);
+        return LanguagePrimitives.IsTrue(variables.GetValue(ProgramErrors)) && preference != ActionPreference.Stop && !CallSite.IsRunningStatusTested();
+    }
+
     private void OnException(object? sender, FirstChanceExceptionEventArgs thrown)
     {
         if (thrown.Exception is not ExitException exception)
@@ -112,7 +123,7 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
             // ForEach-Object resets the variables of a runspace for each input.
             if (globals[Name] is not ExitCodeVariable variable)
             {
-                globals[Name] = variable = new ExitCodeVariable((globals[Name] as PSVariable)?.Value);
+                globals[Name] = variable = new ExitCodeVariable(Name, (globals[Name] as PSVariable)?.Value);
                 parallel.Push(variable);
             }
 
@@ -125,7 +136,7 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
         // The exception is rethrown at each level, with a shorter call stack.
         if (!_unwinding.Any(each => each.Exception == exception))
         {
-            var exit = new ScriptExit(exception);
+            var exit = new ScriptExit(exception.Argument, exception);
 
             // A script can exit again in its finally block, which replaces the code.
             if (_unwinding.TryPeek(out ScriptExit? earlier) && earlier.Call == exit.Call)
@@ -139,14 +150,14 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
     }
 }
 
-/// <summary>An <c>exit</c> statement that is running on the calling thread.</summary>
-internal sealed class ScriptExit(ExitException exception)
+/// <summary>An <c>exit</c> statement that is running on the calling thread, or the end of a program.</summary>
+internal sealed class ScriptExit(object code, ExitException? exception = null)
 {
     private readonly CallStackFrame[] _frames = [.. CallStack];
 
-    public ExitException Exception => exception;
+    public ExitException? Exception => exception;
 
-    public object Code => exception.Argument;
+    public object Code => code;
 
     /// <summary>The call of the script file that exits, or null for the handler's own block.</summary>
     public InvocationInfo? Call =>

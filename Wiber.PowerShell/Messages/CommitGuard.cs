@@ -13,8 +13,11 @@ internal sealed class CommitGuard : IDisposable
     public static readonly Failure NotCommitted = new(
         "NotCommitted",
         ErrorCategory.OperationStopped,
-        "Handle the error with try and catch, or decide for each message with -ManualCommit.",
-        EndsPipeline: true);
+        "Set $ErrorActionPreference to Stop and catch the error, or decide for each message with -ManualCommit.",
+        EndsPipeline: true)
+    {
+        OverridesSilence = true,
+    };
 
     public static readonly Failure Abandoned = NotCommitted with { Action = "Skip a message with return, or stop with -MaxMessages." };
 

@@ -53,6 +53,13 @@ internal static class CallSite
     public static bool IsStatusTested(InvocationInfo invocation) =>
         EngineInternals.PositionOf(invocation) is { } call && FindPipeline(call) is { } pipeline && IsStatusTested(pipeline);
 
+    /// <summary>Like <see cref="IsStatusTested(InvocationInfo)"/>, for the statement that the calling thread's script is running.</summary>
+    public static bool IsRunningStatusTested() => Runspace.DefaultRunspace.Debugger.GetCallStack().FirstOrDefault()?.Position is { } running
+        && Parser.ParseInput(running.StartScriptPosition.GetFullScript() ?? "", out _, out _)
+            .Find(ast => ast is StatementAst && (ast.Extent.StartOffset, ast.Extent.EndOffset) == (running.StartOffset, running.EndOffset), true)
+            is { } statement
+        && IsStatusTested(statement);
+
     private static bool IsStatusTested(Ast node) => node.Parent switch
     {
         NamedBlockAst block => block.Statements.SkipWhile(each => each != node).Skip(1).Take(1).Any(StartsWithStatus),

@@ -11,14 +11,15 @@ namespace Wiber.PowerShell.Pipeline;
 /// </summary>
 internal sealed class ErrorWatch : IDisposable
 {
-    private const string ProgramErrors = "PSNativeCommandUseErrorActionPreference";
+    private const string ProgramErrors = ExitCodeVariable.ProgramErrors;
     private const string ExitCode = "LASTEXITCODE";
 
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private readonly IDictionary _globals = EngineInternals.Globals;
     private readonly Dictionary<PSVariable, object?> _preferences = [];
     private readonly PSVariableIntrinsics _variables;
-    private readonly IList _errors;
+    private readonly PSVariable _errorVariable;
+    private readonly ErrorList _errors;
     private readonly PSObject? _start;
     private readonly ExitCodeVariable _exitCode;
     private readonly bool _ownsExitCode;
@@ -27,7 +28,10 @@ internal sealed class ErrorWatch : IDisposable
     public ErrorWatch(PSCmdlet cmdlet)
     {
         _variables = cmdlet.SessionState.PSVariable;
-        _errors = (IList)_variables.GetValue("global:Error");
+        _errorVariable = (PSVariable)_globals["Error"]!;
+        _errors = _errorVariable.Value as ErrorList ?? new ErrorList((ICollection)_errorVariable.Value);
+        _errors.Clearing += NoteFirstError;
+        _globals["Error"] = new PSVariable("Error", _errors, ScopedItemOptions.Constant);
 
         // PowerShell does not record an error whose exception is that of the newest entry, unless the entry is a PSObject.
         if (_errors.Count > 0)
@@ -38,7 +42,7 @@ internal sealed class ErrorWatch : IDisposable
 
         // An enclosing handler or consumer has installed the variable already.
         _ownsExitCode = _globals[ExitCode] is not ExitCodeVariable;
-        _exitCode = _globals[ExitCode] as ExitCodeVariable ?? new() { Value = _variables.GetValue($"global:{ExitCode}") };
+        _exitCode = _globals[ExitCode] as ExitCodeVariable ?? new(_variables.GetValue($"global:{ExitCode}"));
         _globals[ExitCode] = _exitCode;
         Enable(_globals[ProgramErrors] as PSVariable);
         EnableProgramErrors();
@@ -53,19 +57,28 @@ internal sealed class ErrorWatch : IDisposable
     /// <summary>Describes the failure, or returns null.</summary>
     public string? FindFirst()
     {
-        if (FindError() is { } error)
+        NoteFirstError();
+        if (_first is { } error)
         {
             return $"the pipeline wrote an error: {error} (if that is expected, catch it, or give its command -ErrorAction Ignore; "
                 + $"for a program, set ${ProgramErrors} to $false in the block)";
         }
 
-        return _exitCode.Failure is { } exit ? $"a script exited with {exit.Code} (if that is expected, follow its call with ||)" : null;
+        return _exitCode.Failure is { } exit ? $"a script or program exited with {exit.Code} (if that is expected, follow its call with ||)" : null;
     }
 
     public void Dispose()
     {
         AppDomain.CurrentDomain.FirstChanceException -= ExcludeRethrown;
+        _errors.Clearing -= NoteFirstError;
         _errors.Remove(_start);
+        _globals["Error"] = _errorVariable;
+        if (_errorVariable.Value is ArrayList original and not ErrorList)
+        {
+            original.Clear();
+            original.AddRange(_errors);
+        }
+
         foreach ((PSVariable preference, object? value) in _preferences)
         {
             preference.Value = value;
@@ -89,7 +102,7 @@ internal sealed class ErrorWatch : IDisposable
         }
     }
 
-    private string? FindError() => _first ??=
+    private void NoteFirstError() => _first ??=
         _errors.Cast<object>().TakeWhile(each => each != _start).LastOrDefault(each => each is not PSObject)?.ToString();
 
     /// <summary>
@@ -111,6 +124,18 @@ internal sealed class ErrorWatch : IDisposable
         }
 
         // Many caught errors would otherwise push a written one out of the list.
-        FindError();
+        NoteFirstError();
+    }
+
+    /// <summary>Replaces <c>$Error</c>, so that <c>$Error.Clear()</c> hides no failure.</summary>
+    private sealed class ErrorList(ICollection errors) : ArrayList(errors)
+    {
+        public event Action? Clearing;
+
+        public override void Clear()
+        {
+            Clearing?.Invoke();
+            base.Clear();
+        }
     }
 }

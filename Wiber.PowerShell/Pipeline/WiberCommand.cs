@@ -283,6 +283,11 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
                 RecommendedAction = failure.Action,
             },
         };
+        if (failure.OverridesSilence && FindPreference("ErrorAction", "ErrorActionPreference") is ActionPreference.SilentlyContinue or ActionPreference.Ignore)
+        {
+            WriteErrorToHost(subject + error.Message);
+        }
+
         if (EndsScript(failure))
         {
             throw new RuntimeException(TerminalText.EscapeLines(error.Message), error, record) { WasThrownFromThrowStatement = true };
@@ -306,7 +311,7 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
         catch (PipelineStoppedException)
         {
             // With -ErrorAction Stop, the error becomes an exception, which PowerShell discards in Dispose.
-            Host.UI?.WriteErrorLine(TerminalText.EscapeLines($"{MyInvocation.MyCommand.Name}: {subject}{error.Message}"));
+            WriteErrorToHost(subject + error.Message);
 
             // An enclosing consumer looks for errors there before it commits.
             (GetVariableValue("global:Error") as IList)?.Insert(0, new ErrorRecord(error, failure.Id, failure.Category, target));
@@ -340,10 +345,15 @@ public abstract class WiberCommand : PSCmdlet, IDisposable
         }
     }
 
-    private bool IsStop(string parameter, string variable) =>
+    private bool IsStop(string parameter, string variable) => FindPreference(parameter, variable) is ActionPreference.Stop or ActionPreference.Inquire;
+
+    private ActionPreference? FindPreference(string parameter, string variable) =>
         LanguagePrimitives.TryConvertTo(
             MyInvocation.BoundParameters.GetValueOrDefault(parameter) ?? GetVariableValue(variable), out ActionPreference preference)
-        && preference is ActionPreference.Stop or ActionPreference.Inquire;
+            ? preference
+            : null;
+
+    private void WriteErrorToHost(string message) => Host.UI?.WriteErrorLine(TerminalText.EscapeLines($"{MyInvocation.MyCommand.Name}: {message}"));
 
     private bool CountSkip(bool proceeds)
     {

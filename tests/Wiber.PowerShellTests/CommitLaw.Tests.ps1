@@ -26,11 +26,13 @@ BeforeAll {
         '& $shell $option "exit 1"; & $shell $option "exit 0"', '& $shell $option "exit 1" || $(throw "down")'
         'TestDrive:/fails.ps1', 'TestDrive:/nested.ps1', 'TestDrive:/fails.ps1; & $shell $option "exit 0"'
         'New-Item TestDrive:/never -WhatIf', 'Skip-Order', 'break nowhere'
+        '& $shell $option "exit 1"; $Error.Clear()', 'Get-Item TestDrive:/missing; $Error.Clear()'
+        '& { $ErrorActionPreference = "Ignore"; & $shell $option "exit 1" }'
     )
 
     # Each of these precedes every order's work, and is not a failure.
     $handled = @(
-        '', '', '', 'Get-Item TestDrive:/missing -ErrorAction Ignore', 'try { throw "caught" } catch { }', '& $shell $option "exit 0"'
+        '', '', '$Error.Clear()', 'Get-Item TestDrive:/missing -ErrorAction Ignore', 'try { throw "caught" } catch { }', '& $shell $option "exit 0"'
         '$quiet = @{ ErrorAction = "Ignore" }; Get-Item TestDrive:/missing @quiet'
         'try { Get-Item TestDrive:/missing -ErrorAction Stop } catch { }', 'TestDrive:/fails.ps1 || $null'
         'TestDrive:/fails.ps1; if ($LASTEXITCODE -ne 3) { throw }'

@@ -218,6 +218,22 @@ Describe 'A consumer' {
         Get-Committed | Should -Be 0
     }
 
+    It 'commits nothing after <_>' -ForEach @(
+        { Get-Item TestDrive:/missing 2>$null; $Error.Clear() }
+        { & $program[0] $program[1] 'exit 1'; $Error.Clear() }
+        { $ErrorActionPreference = 'Ignore'; & $program[0] $program[1] 'exit 1' }
+    ) {
+        $block = [scriptblock]::Create("`$ErrorActionPreference = 'Continue'; $_")
+        { Receive-WiberMessage @from | ForEach-Object $block 2>$null } | Should -Throw -ErrorId 'NotCommitted,*'
+        Get-Committed | Should -Be 0
+    }
+
+    It 'reports unread work although the script silences errors' {
+        $lines = Invoke-PowerShell "Import-Module '$(Get-ModulePath)'; Connect-WiberCluster -Config '$($cluster.Config)'
+            `$ErrorActionPreference = 'SilentlyContinue'; Receive-WiberMessage orders -Group $($from.Group) | ForEach-Object { Get-Item missing }" 2>&1
+        "$lines" | Should -BeLike '*receiving stopped at*'
+    }
+
     It 'sees an error that is already the newest in $Error' {
         $failure = [InvalidOperationException]::new('down')
         Write-Error -Exception $failure -ErrorAction SilentlyContinue
