@@ -13,11 +13,12 @@ internal static partial class Instant
         "yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz", "yyyy-MM-dd HH:mm:ss.FFFFFFF'Z'", "yyyy-MM-dd HH:mm:ss.FFFFFFFzzz",
     ];
 
-    private static readonly string[] TimesOfDay = ["H:mm", "H:mm:ss"];
+    private static readonly string[] TimesOfDay = ["H:mm", "H:mm:ss.FFFFFFF"];
 
     private static readonly string[] Typed =
     [
         "yyyy-MM-dd'T'H:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'H:mmK", "yyyy-MM-dd H:mm:ss.FFFFFFFK", "yyyy-MM-dd H:mmK", "yyyy-MM-dd", .. TimesOfDay,
+        "ddd yyyy-MM-dd H:mm:ssK",
     ];
 
     /// <summary>Parses an RFC 3339 timestamp, such as <c>2026-01-31T12:00:00Z</c>, to UTC. Its fraction is truncated to 100 ns.</summary>

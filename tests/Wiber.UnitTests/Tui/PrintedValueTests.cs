@@ -61,6 +61,10 @@ public sealed partial class PrintedValueTests : IDisposable
     }
 
     [Fact]
+    public void The_next_run_of_a_schedule_is_read_with_its_weekday() => Assert.Equal(
+        new DateTimeOffset(2027, 1, 11, 2, 0, 0, TimeSpan.FromHours(9)), FilterOptions.ParseTime("Mon 2027-01-11 02:00:00+09:00", default));
+
+    [Fact]
     public void A_printed_duration_is_read_as_the_same_duration()
     {
         long[] units = [1, 1_000, 60_000, 3_600_000, 86_400_000];
