@@ -12,6 +12,8 @@ public sealed partial class WiberClient
     /// <summary>A Kafka cluster creates its transaction log on first use. The bridge waits 30 s for that.</summary>
     private static readonly TimeSpan KafkaInitTimeout = TimeSpan.FromSeconds(45);
 
+    private static readonly Dictionary<string, string> MirrorHeaders = new() { [WiberHeaders.WritePolicy] = WiberHeaders.MirrorPolicy };
+
     /// <inheritdoc cref="Security.ClientToken.IsInherited"/>
     internal bool HasInheritedToken => _sender.HasInheritedToken;
 
@@ -26,6 +28,11 @@ public sealed partial class WiberClient
         return batch.Frame();
     }
 
+    /// <summary>Like <see cref="PublishBatchAsync"/>, for a mirror's copies, which keep their partitions and ids.</summary>
+    internal Task<BatchPublishAnswer> PublishCopiesAsync(
+        string topic, int partition, IReadOnlyList<OutgoingMessage> copies, CancellationToken cancellationToken) =>
+        PublishBatchCoreAsync(topic, partition, copies, Acks.Quorum, MirrorHeaders, cancellationToken);
+
     /// <summary>
     /// Takes over a transactional id and fences its earlier holders, or continues as its holder after an abort.
     /// </summary>
@@ -37,10 +44,11 @@ public sealed partial class WiberClient
 
     /// <summary>Stores framed batches atomically, and returns the epoch of the next commit. A resend stores nothing.</summary>
     internal Task<TransactionEpoch> CommitTransactionAsync(
-        string id, TransactionEpoch holder, ReadOnlyMemory<byte> frames, CancellationToken cancellationToken)
+        string id, TransactionEpoch holder, ReadOnlyMemory<byte> frames, bool areCopies, CancellationToken cancellationToken)
     {
         ApiRequest request = Change(HttpMethod.Post, $"/v1/transactions/{id}/commit{holder.ToQuery()}", frames);
-        return SendTransactionAsync(request with { ContentType = BatchFrame.MediaType }, _options.CallTimeout, cancellationToken);
+        request = request with { ContentType = BatchFrame.MediaType, Headers = areCopies ? MirrorHeaders : null };
+        return SendTransactionAsync(request, _options.CallTimeout, cancellationToken);
     }
 
     /// <summary>Creates a topic with guarantees in JSON. A Wiber cluster needs no guarantees, because it replicates every topic to all nodes.</summary>

@@ -304,10 +304,11 @@ public sealed partial class WiberClient
         Acks? acks = null,
         CancellationToken cancellationToken = default) => ClientTelemetry.RecordsSend
             ? RecordPublishBatchAsync(topic, partition, messages, acks, cancellationToken)
-            : PublishBatchCoreAsync(topic, partition, messages, acks, cancellationToken);
+            : PublishBatchCoreAsync(topic, partition, messages, acks, headers: null, cancellationToken);
 
     private async Task<BatchPublishAnswer> PublishBatchCoreAsync(
-        string topic, int partition, IReadOnlyList<OutgoingMessage> messages, Acks? acks, CancellationToken cancellationToken)
+        string topic, int partition, IReadOnlyList<OutgoingMessage> messages, Acks? acks, Dictionary<string, string>? headers,
+        CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(messages);
         ArgumentOutOfRangeException.ThrowIfZero(messages.Count, nameof(messages));
@@ -325,6 +326,7 @@ public sealed partial class WiberClient
                     Method = HttpMethod.Post,
                     PathAndQuery = "/v1/batches" + Query(acks, null),
                     Body = batch.Frame(),
+                    Headers = headers,
                     ContentType = BatchFrame.MediaType,
                     Timeout = _options.CallTimeout,
                     AttemptTimeout = _options.AttemptTimeout,

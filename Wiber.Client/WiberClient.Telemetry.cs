@@ -16,5 +16,5 @@ public sealed partial class WiberClient
 
     private Task<BatchPublishAnswer> RecordPublishBatchAsync(
         string topic, int partition, IReadOnlyList<OutgoingMessage> messages, Acks? acks, CancellationToken cancellationToken) =>
-        ClientTelemetry.SendAsync(topic, messages, traced => PublishBatchCoreAsync(topic, partition, traced, acks, cancellationToken));
+        ClientTelemetry.SendAsync(topic, messages, traced => PublishBatchCoreAsync(topic, partition, traced, acks, headers: null, cancellationToken));
 }

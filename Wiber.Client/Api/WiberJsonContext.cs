@@ -75,6 +75,12 @@ internal static class WiberHeaders
     /// <summary>On a publish request, the producer ID used to deduplicate retries: a nonzero unsigned 64-bit integer.</summary>
     public const string Producer = "Wiber-Producer";
 
+    /// <summary>On a request with encoded batches, <see cref="MirrorPolicy"/>. Nodes of 0.9.0 ignore it, and would reject a parameter.</summary>
+    public const string WritePolicy = "Wiber-Write-Policy";
+
+    /// <summary>The messages keep their partitions and ids, as those of a Kafka producer do.</summary>
+    public const string MirrorPolicy = "mirror";
+
     /// <summary>On a publish request, the producer's sequence number.</summary>
     public const string Sequence = "Wiber-Sequence";
 

@@ -62,9 +62,10 @@ internal sealed class NodeWebServer(
 
     /// <summary>The container disposes these services with the server.</summary>
     private static IServiceCollection AddSharedServices(IServiceCollection services) => services
-        .AddSingleton<LogProposer>().AddSingleton<Publisher>().AddSingleton<RelayPublisher>().AddSingleton<ProducerIds>()
+        .AddSingleton<LogProposer>().AddSingleton<TopicResolver>().AddSingleton<Publisher>()
+        .AddSingleton<RelayPublisher>().AddSingleton<ProducerIds>()
         .AddSingleton<TopicChanges>().AddSingleton<MemberChanges>().AddSingleton<TokenChanges>()
-        .AddSingleton<QueueStepRunner>().AddSingleton<DeadJobSender>().AddSingleton<Jobs.Legacy.DelayedMessages>()
+        .AddSingleton<QueueStepRunner>().AddSingleton<DeadJobSender>().AddSingleton<Jobs.Delayed.DelayedMessages>()
         .AddSingleton<JobSteering>().AddSingleton<JobScanGate>()
         .AddSingleton<FailedJobReader>()
         .AddSingleton(provider => provider.Create<FaultTable>(TimeProvider.System)).AddSingleton<FaultPoints>().AddSingleton<FaultGossip>()

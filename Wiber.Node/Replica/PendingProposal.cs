@@ -94,7 +94,7 @@ internal class PendingProposal(Proposal proposal, ProposalAcks acks = ProposalAc
         _end.OnCompleted(continuation, state, token, flags);
 }
 
-/// <summary>When a proposal ends well.</summary>
+/// <summary>When a proposal is acknowledged. The values equal those of a topic's setting, from the safest to the fastest.</summary>
 internal enum ProposalAcks
 {
     /// <summary>When it is on the disks of a majority and applied.</summary>

@@ -25,6 +25,7 @@ static int RunOne(SimulationCommandLine commandLine, int seed)
         IsClockDrill = commandLine.IsClockDrill,
         IsBootstrapDrill = commandLine.IsBootstrapDrill,
         IsQuotaDrill = commandLine.IsQuotaDrill,
+        IsWriteDrill = commandLine.IsWriteDrill,
     };
     SimulationResult result = SimulationRun.Run(options, commandLine.IsTraced ? output : null);
     PrintCounts(result.Counts, output);
@@ -44,6 +45,7 @@ static int RunMany(SimulationCommandLine commandLine)
         IsClockDrill = commandLine.IsClockDrill,
         IsBootstrapDrill = commandLine.IsBootstrapDrill,
         IsQuotaDrill = commandLine.IsQuotaDrill,
+        IsWriteDrill = commandLine.IsWriteDrill,
     };
     runner.Run(Console.Out);
     PrintCounts(runner.Counts, Console.Out);
@@ -58,6 +60,7 @@ static int RunMany(SimulationCommandLine commandLine)
 
     string nodes = commandLine.Nodes > 0 ? $" --nodes {commandLine.Nodes}" : "";
     string drill = commandLine.IsQuotaDrill ? " --quotas" : commandLine.IsClockDrill ? " --clocks" : commandLine.IsBootstrapDrill ? " --bootstrap" : "";
+    drill += commandLine.IsWriteDrill ? " --writes" : "";
     string disasters = commandLine.HasDisasters ? " --disasters" : "";
     string mutant = commandLine.Mutant != Mutant.None ? $" --mutant {commandLine.Mutant}" : "";
     Console.WriteLine($"seed {failed.Seed}: {failed.Failure}");

@@ -124,8 +124,7 @@ public sealed partial class LayerTests
     [InlineData("Compatibility", "NodeWebServer")]
     [InlineData(
         "Legacy",
-        "DelaySchedule DeliveryRound GroupEdit GroupsEndpoint JobEngine JobQueue JobsEndpoint "
-            + "NodeWebServer PublishEndpoint QueueApplier RetentionParts SqliteIdReader SqliteIdWriter SteeringApplier")]
+        "DelaySchedule DeliveryRound GroupEdit JobEngine JobQueue QueueApplier RetentionParts SqliteIdReader SqliteIdWriter SteeringApplier")]
     public void Only_the_listed_types_use_code_that_is_kept_for_compatibility(string folder, string users)
     {
         bool IsInFolder(Type type) => (type.Namespace ?? string.Empty).Split('.').Contains(folder);

@@ -13,7 +13,9 @@ using Wiber.Node.Api.Topics;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.DiskSpace;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Problem = Wiber.Node.Api.Problems.Problem;
@@ -126,6 +128,19 @@ internal sealed class AdmissionControl(
     public void RequireChange(in Caller caller, MembershipChange change) =>
         ThrowIfRejected(Authorize(new Operation(caller, ClientAction.ManageCluster)) ?? CommandRules.Validate(change));
 
+    /// <summary>A delayed part must fit the topic in which it waits, and have the keys that its own topic requires.</summary>
+    public BatchDestination FindDestination(in WritePart part)
+    {
+        var own = new BatchDestination(part.Topic.Name, part.Topic.Config);
+        if (!part.IsDelayed)
+        {
+            return own;
+        }
+
+        TopicConfig waiting = broker.FindConfig(PlannedDelivery.WaitingTopic) ?? TopicConfig.Default;
+        return new BatchDestination(PlannedDelivery.WaitingTopic, waiting) { RequiresKeys = own.RequiresKeys, DelayedFor = own.Topic };
+    }
+
     /// <summary>Checks whether a batch of messages would be admitted to the log; see <see cref="AdmittedBatch"/>.</summary>
     /// <returns>The reason to reject it, or null.</returns>
     public Problem? CheckBatch(in Caller caller, in BatchDestination destination, in EncodedBatch batch)
@@ -149,7 +164,7 @@ internal sealed class AdmissionControl(
 
         return header.Partition >= destination.Partitions ? Problem.UnknownPartition(destination.Topic, header.Partition)
             : batch.LargestPayloadBytes > destination.PayloadBytesMax ? destination.ProblemOf(MessageBatchError.PayloadTooLarge)
-            : destination.RequiresKeys && !batch.HasAllKeys() ? PublishProblems.MissingKey(destination.Topic)
+            : destination.RequiresKeys && !batch.HasAllKeys() ? PublishProblems.MissingKey(destination.DelayedFor ?? destination.Topic)
             : destination.Topic == PlannedDelivery.WaitingTopic && broker.DelayedCount >= DelayedDelivery.WaitingMax
                 ? PublishProblems.TooManyDelayed(DelayedDelivery.WaitingMax)
             : DeadLetterRules.Check(caller, destination, batch);

@@ -1,12 +1,9 @@
-using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Quotas;
-using Wiber.Node.Background.Jobs;
-using Wiber.Node.Broker.Jobs;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
@@ -27,14 +24,10 @@ internal readonly struct AdmittedBatch
     public string? Hint { get; }
 
     /// <exception cref="ProblemException">The batch is rejected.</exception>
-    public static AdmittedBatch Admit(
-        AdmissionControl admission, in Caller caller, TopicDescription topic, in EncodedBatch batch, string? delayedFor = null)
+    public static AdmittedBatch Admit(AdmissionControl admission, in Caller caller, in WritePart part)
     {
-        var destination = new BatchDestination(topic.Name, topic.Partitions.Count, topic.Config.MessageBytesMax)
-        {
-            RequiresKeys = topic.Config.Compaction is not null,
-            DelayedFor = delayedFor,
-        };
+        EncodedBatch batch = part.Batch;
+        BatchDestination destination = admission.FindDestination(part);
         if (admission.CheckBatch(caller, destination, batch) is { } problem)
         {
             throw new ProblemException(problem);
@@ -58,41 +51,15 @@ internal class PendingBatch(AdmittedBatch batch, ProposalAcks acks = ProposalAck
     public string? Hint { get; } = batch.Hint;
 }
 
-/// <summary>A batch in the log's encoding, written by <see cref="MessageBatchWriter"/> or accepted by <see cref="MessageBatchValidator"/>.</summary>
-/// <param name="Proposal">The batch in a log record.</param>
-/// <param name="LargestPayloadBytes">Measured while the batch was encoded or validated, so that admission need not read it again.</param>
-internal readonly record struct EncodedBatch(Proposal Proposal, int LargestPayloadBytes)
-{
-    public ReadOnlySpan<byte> Body => Proposal.Record.Span.Slice(LogRecordHeader.Bytes, Proposal.BodyBytes);
-
-    /// <summary>Whether every message has a key. It reads the whole batch.</summary>
-    public bool HasAllKeys() =>
-        MessageBatchReader.TryOpen(Body, out MessageBatchReader batch, out _)
-        && BatchSummary.TryRead(batch, out BatchSummary summary, out _)
-        && summary.HasAllKeys;
-
-    public static EncodedBatch Seal(QueueStep.Publish step) => step.AcknowledgesFor is { } poll
-        ? new EncodedBatch(AcknowledgingBatch.Encode(step.Batch.Body.Span, poll), step.LargestPayloadBytes)
-        : Seal(step.Batch, step.LargestPayloadBytes);
-
-    /// <summary>Takes over the buffer of a writer without copying it.</summary>
-    /// <param name="writer">It has headroom for the record's header.</param>
-    /// <param name="largestPayloadBytes">The size of the largest payload that was added.</param>
-    public static EncodedBatch Seal(MessageBatchWriter writer, int largestPayloadBytes)
-    {
-        int bodyBytes = writer.BodyBytes;
-        Memory<byte> record = writer.Detach(alignmentBytes: 8);
-        uint checksum = Crc32C.Compute(record.Span.Slice(LogRecordHeader.Bytes, bodyBytes));
-        return new EncodedBatch(new Proposal(EntryKind.Messages, record, bodyBytes, checksum), largestPayloadBytes);
-    }
-}
-
 /// <summary>The topic that a batch is for, as it is or as it would be created.</summary>
 /// <param name="Topic">Its name.</param>
 /// <param name="Partitions">Its number of partitions.</param>
 /// <param name="PayloadBytesMax">The largest payload that it accepts.</param>
 internal readonly record struct BatchDestination(string Topic, int Partitions, int PayloadBytesMax)
 {
+    public BatchDestination(string topic, TopicConfig config)
+        : this(topic, config.Partitions, config.MessageBytesMax) => RequiresKeys = config.Compaction is not null;
+
     /// <summary>Whether every message must have a key, as in a compacted topic.</summary>
     public bool RequiresKeys { get; init; }
 

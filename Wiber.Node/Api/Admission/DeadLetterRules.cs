@@ -4,6 +4,7 @@ using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Security;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Problem = Wiber.Node.Api.Problems.Problem;
 

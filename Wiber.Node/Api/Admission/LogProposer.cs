@@ -5,6 +5,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Quotas;
 using Wiber.Node.Api.Watching;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.StateMachine;
@@ -31,7 +32,7 @@ internal sealed class LogProposer(
     private readonly DeletionFence _fence = new();
 
     /// <summary>Appends all batches or none, and waits for their results.</summary>
-    public Task<PublishResult> ProposeAsync(IReadOnlyList<PendingBatch> batches) =>
+    public Task<AppendResult> ProposeAsync(IReadOnlyList<PendingBatch> batches) =>
         faults.IsArmed ? InterceptAsync(batches) : AppendAsync(Charge(batches));
 
     /// <summary>Proposes batches that are appended and completed one by one.</summary>
@@ -128,7 +129,7 @@ internal sealed class LogProposer(
             }
 
             PendingProposal[] entries = [Encode(command), .. claims.Select(Encode)];
-            PublishResult result = await (faults.IsArmed ? InterceptAsync(command, entries) : AppendAsync(entries));
+            AppendResult result = await (faults.IsArmed ? InterceptAsync(command, entries) : AppendAsync(entries));
             return PublishProblems.RequireApplied(leadership, result, caller.Request)[0];
         }
         finally
@@ -137,11 +138,11 @@ internal sealed class LogProposer(
         }
     }
 
-    private Task<PublishResult> InterceptAsync(BrokerCommand command, PendingProposal[] entries) =>
+    private Task<AppendResult> InterceptAsync(BrokerCommand command, PendingProposal[] entries) =>
         commits.ApplyAsync(command, this, () => AppendAsync(entries), result => result.Outcomes.ElementAtOrDefault(0));
 
     /// <summary>Also completes the batches, whose callers may not wait for this task.</summary>
-    private async Task<PublishResult> InterceptAsync(IReadOnlyList<PendingBatch> batches)
+    private async Task<AppendResult> InterceptAsync(IReadOnlyList<PendingBatch> batches)
     {
         ProposalResult[] results = [.. batches.Select(_ => new ProposalResult(ProposalStatus.OutcomeUnknown))];
         try
@@ -151,7 +152,7 @@ internal sealed class LogProposer(
                 Charge(batches);
                 return loop.TryPropose(copies) ? await WaitAsync(copies) : Array.ConvertAll(copies, _ => new ProposalResult(ProposalStatus.Overloaded));
             });
-            return PublishResult.Of(results);
+            return AppendResult.Of(results);
         }
         finally
         {
@@ -190,12 +191,12 @@ internal sealed class LogProposer(
         }
     }
 
-    private async Task<PublishResult> AppendAsync(IReadOnlyList<PendingProposal> group)
+    private async Task<AppendResult> AppendAsync(IReadOnlyList<PendingProposal> group)
     {
         using Activity? span = NodeActivities.StartReplication(group);
-        PublishResult result = loop.TryPropose(group)
-            ? PublishResult.Of(await WaitAsync(group))
-            : new PublishResult(ProposalStatus.Overloaded, []);
+        AppendResult result = loop.TryPropose(group)
+            ? AppendResult.Of(await WaitAsync(group))
+            : new AppendResult(ProposalStatus.Overloaded, []);
         NodeActivities.NoteOutcome(span, result.Status);
         return result;
     }

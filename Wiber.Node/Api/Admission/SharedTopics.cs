@@ -8,6 +8,7 @@ using Wiber.Client.Mirroring;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
@@ -18,8 +19,6 @@ namespace Wiber.Node.Api.Admission;
 /// <summary>Keeps apart what different teams write to the topics of delayed messages, replies and mirror checkpoints.</summary>
 internal static partial class SharedTopics
 {
-    public static bool Contains(string topic) => Authorization.IsShared(topic) || topic == ClusterMirror.CheckpointTopic;
-
     /// <summary>The topic that a mirror's record is about, or null. Its key is <c>TOPIC/PARTITION</c> or <c>TOPIC/owner</c>.</summary>
     public static string? FindMirrored(in MessageView message) =>
         message.Key.IndexOf((byte)'/') is >= 0 and var end ? Encoding.UTF8.GetString(message.Key[..end]) : null;
@@ -49,7 +48,7 @@ internal static partial class SharedTopics
     /// <exception cref="ProblemException">The batch has become too large.</exception>
     public static EncodedBatch Qualify(MessageBroker broker, Grant grant, in BatchDestination destination, in EncodedBatch batch)
     {
-        bool isOfTeam = Contains(destination.DelayedFor ?? destination.Topic) && !WritesEveryTopic(grant);
+        bool isOfTeam = SharedTopicNames.Contains(destination.DelayedFor ?? destination.Topic) && !WritesEveryTopic(grant);
         string? scope = isOfTeam ? $"{grant.Name}/" : destination.DelayedFor;
         if (scope is null
             || !MessageBatchReader.TryOpen(batch.Body, out MessageBatchReader source, out _)

@@ -7,7 +7,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Security;
-using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -23,7 +23,7 @@ namespace Wiber.Node.Api.Connections;
 /// </summary>
 internal sealed class RelayPublisher(
     ClusterConfig clusterConfig, ReplicaLoop loop, Leadership leadership, NodeLimits limits, PeerNetwork network,
-    Publisher publisher, ReadGate gate) : IDisposable
+    TopicResolver topics, Publisher publisher, ReadGate gate) : IDisposable
 {
     private static readonly TimeSpan ForwardTimeout = TimeSpan.FromSeconds(5);
 
@@ -91,11 +91,10 @@ internal sealed class RelayPublisher(
     private async Task<bool> StoreAsync(Caller caller, string name, OutgoingMessage message)
     {
         gate.RequireState();
-        TopicDescription topic = await publisher.FindTopicAsync(name, caller);
-        PublishResult result = await publisher.StoreAsync(caller, topic, message.ToContent());
-        IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(leadership, result);
-        PublishProblems.RequireStored(outcomes);
-        return outcomes[0][0].Duplicate;
+        TopicDescription topic = await topics.FindAsync(name, caller);
+        WriteResult result = await publisher.WriteAsync(caller, WritePolicy.Default, topic, message.ToContent());
+        PublishProblems.RequireStored(leadership, result);
+        return result.Describe(default).IsDuplicate;
     }
 }
 

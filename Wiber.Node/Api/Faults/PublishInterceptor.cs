@@ -5,6 +5,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.StateMachine;
@@ -59,11 +60,7 @@ internal sealed class PublishInterceptor(FaultTable table, FaultPoints points, C
         return isWithheld ? Array.ConvertAll(results, _ => new ProposalResult(ProposalStatus.OutcomeUnknown)) : results;
     }
 
-    private static MessageBatchReader Open(PendingBatch batch)
-    {
-        Invariant.Require(MessageBatchReader.TryOpen(new EncodedBatch(batch.Proposal, 0).Body, out MessageBatchReader reader, out _));
-        return reader;
-    }
+    private static MessageBatchReader Open(PendingBatch batch) => new EncodedBatch(batch.Proposal, 0).Open();
 
     private static string TopicOf(PendingBatch batch) => Encoding.ASCII.GetString(Open(batch).Topic);
 

@@ -3,7 +3,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
-using Wiber.Node.Api.Jobs.Legacy;
+using Wiber.Node.Api.Jobs.Delayed;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;

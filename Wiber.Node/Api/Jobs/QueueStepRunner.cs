@@ -4,13 +4,14 @@ using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background.Jobs;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.StateMachine;
 
 namespace Wiber.Node.Api.Jobs;
 
 /// <summary>Admits and runs each <see cref="QueueStep"/> with the rights of an HTTP request.</summary>
 internal sealed class QueueStepRunner(
-    MessageBroker broker, Leadership leadership, AdmissionControl admission, LogProposer proposer, Publisher publisher)
+    MessageBroker broker, Leadership leadership, AdmissionControl admission, LogProposer proposer, TopicResolver topics, Publisher publisher)
 {
     /// <exception cref="ProblemException">A step was rejected, or its outcome is unknown.</exception>
     public async Task RunAsync(IEnumerable<QueueStep> steps, HttpRequest request)
@@ -51,7 +52,7 @@ internal sealed class QueueStepRunner(
                     break;
                 case QueueStep.OpenTopic open:
                     await CheckAsync(open.Name, step.Kind, request);
-                    open.Topic = await publisher.FindTopicAsync(open.Name, CallerOf(request, step.Kind, open.Name), partitions: 1);
+                    open.Topic = await topics.FindAsync(open.Name, CallerOf(request, step.Kind, open.Name), partitions: 1);
                     open.Quota = Caller.Of(request).Grant is { } grant ? admission.Quotas.FindStoredBytes(grant, open.Name) : null;
                     break;
                 case QueueStep.Publish publish:
@@ -70,7 +71,7 @@ internal sealed class QueueStepRunner(
         admission.Require(new Operation(Caller.Of(request), ClientAction.Publish, topic));
         try
         {
-            await publisher.ForeseeAsync(topic, request.HttpContext.RequestAborted);
+            await topics.FindConfigAsync(topic, request.HttpContext.RequestAborted);
         }
         catch (ProblemException error) when (kind == WriteKind.Letter && error.Problem.Code == WiberErrorCodes.UnknownTopic)
         {
@@ -81,12 +82,9 @@ internal sealed class QueueStepRunner(
 
     private async Task<ApplyOutcome> PublishAsync(QueueStep.Publish step, HttpRequest request)
     {
-        var batch =
-            AdmittedBatch.Admit(admission, CallerOf(request, step.Kind, step.Topic.Name), step.Topic, EncodedBatch.Seal(step));
-        IReadOnlyList<ApplyOutcome> outcomes =
-            PublishProblems.RequireApplied(leadership, await proposer.ProposeAsync([new PendingBatch(batch)]), request);
-        PublishProblems.RequireStored(outcomes);
-        return outcomes[0];
+        WriteResult result = await publisher.WriteAsync(CallerOf(request, step.Kind, step.Topic.Name), step.ToWrite(publisher.Context));
+        PublishProblems.RequireStored(leadership, result, request);
+        return result.Outcomes[0];
     }
 
     private Caller CallerOf(HttpRequest request, WriteKind kind, string topic) => kind switch

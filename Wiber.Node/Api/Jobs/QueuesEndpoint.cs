@@ -9,6 +9,7 @@ using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Jobs;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;

@@ -5,6 +5,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.ClockSync;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;

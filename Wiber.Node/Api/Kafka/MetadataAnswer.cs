@@ -19,7 +19,7 @@ namespace Wiber.Node.Api.Kafka;
 /// </summary>
 internal sealed class MetadataAnswer(
     ClusterConfig clusterConfig, LiveSettings settings, MessageBroker broker, ReplicaLoop loop, Applier applier,
-    AdmissionControl admission, KafkaCluster cluster, Publisher publisher, ILogger logger) : IDisposable
+    AdmissionControl admission, KafkaCluster cluster, TopicResolver resolver, ILogger logger) : IDisposable
 {
     /// <summary>The operations on a topic: read, write, create, delete, alter, describe, and both on configs.</summary>
     private const int TopicOperations = 3576;
@@ -208,7 +208,7 @@ internal sealed class MetadataAnswer(
         admission.Require(new Operation(call.Access.Caller, ClientAction.AutoCreateTopic, name));
         if (cluster.Leader.IsHere)
         {
-            return await publisher.FindTopicAsync(name, call.Access.Caller);
+            return await resolver.FindAsync(name, call.Access.Caller);
         }
 
         WiberClient client = call.Access.Token is { } token ? _leader.Value.WithToken(token) : _leader.Value;

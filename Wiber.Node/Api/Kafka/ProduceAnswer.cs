@@ -5,6 +5,7 @@ using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Api.Kafka.Transactions;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
@@ -18,7 +19,7 @@ namespace Wiber.Node.Api.Kafka;
 /// of those behind it on the same connection, are proposed in their order and replicated together.
 /// </summary>
 internal sealed class ProduceAnswer(
-    MessageBroker broker, ReplicaLoop loop, Leadership leadership, LogProposer proposer, AdmissionControl admission,
+    MessageBroker broker, ReplicaLoop loop, Leadership leadership, LogProposer proposer, Publisher publisher,
     KafkaCluster cluster)
 {
     /// <summary>What a client calls "all": every replica that keeps up.</summary>
@@ -184,15 +185,13 @@ internal sealed class ProduceAnswer(
             call.Memory.Reserve(BatchOverheadBytes);
             using RecordBatch batch = RecordBatch.Open(
                 data.Records ?? default, Math.Clamp(bytesLeft, 0, MessageBatchLimits.BatchBytesMax), call.Memory);
-            List<PendingBatch> batches = BatchEncoder
-                .Encode(topic, data.Index, transaction.Mark(batch, numbers), batch, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
-                .ConvertAll(encoded =>
-                    new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, encoded))
-                    {
-                        ContinuesInline = true,
-                    });
+            List<EncodedBatch> encoded =
+                BatchEncoder.Encode(topic, data.Index, transaction.Mark(batch, numbers), batch, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            var write = new WriteOperation(publisher.Context, WritePolicy.Verbatim, [.. encoded.Select(each => new WritePart(topic, each))]);
+            PendingBatch[] batches = publisher.Admit(caller, write, static (admitted, _) => new PendingBatch(admitted) { ContinuesInline = true });
             return new ProducedPart(data.Index, batches, KafkaError.None, null)
             {
+                Write = write,
                 HasLogTimestamps = topic.Config.Kafka.IsLogAppendTime,
             };
         }
@@ -256,24 +255,35 @@ internal sealed class ProduceAnswer(
                 [.. part.RecordIndexes.Select(index => new ProduceResponse.BatchIndexAndErrorMessage { BatchIndex = index })];
         }
 
-        KafkaError error = part.Error;
-        for (int i = 0; i < part.Batches.Count; i++)
+        if (part.Write is not { } write)
         {
-            ProposalResult result = await part.Batches[i].Task;
-            KafkaError found = KafkaProblems.Of(result);
-            if (i == 0 && result.Outcome is { IsStored: true } outcome)
+            return answer;
+        }
+
+        var appended = new ProposalResult[part.Batches.Count];
+        for (int i = 0; i < appended.Length; i++)
+        {
+            appended[i] = await part.Batches[i].Task;
+        }
+
+        AppendResult result = (await publisher.CompleteAsync(write, AppendResult.Of(appended))).Append;
+        KafkaError error = result.Status == ProposalStatus.Applied ? KafkaError.None : KafkaProblems.Of(new ProposalResult(result.Status));
+        for (int i = 0; i < result.Outcomes.Count; i++)
+        {
+            ApplyOutcome outcome = result.Outcomes[i];
+            KafkaError found = KafkaProblems.Of(new ProposalResult(result.Status, outcome));
+            if (i == 0 && outcome.IsStored)
             {
                 answer.BaseOffset = outcome[0].Offset;
                 answer.LogStartOffset = broker.FindBounds(outcome.Topic, outcome.Partition)?.FirstOffset ?? -1;
                 answer.LogAppendTimeMs = part.HasLogTimestamps ? outcome.TimestampUs / 1_000 : -1;
             }
-            else if (result.Outcome is { IsStored: true } later
-                && later[0].Offset != answer.BaseOffset + ((long)i * MessageBatchLimits.MessagesMax))
+            else if (outcome.IsStored && outcome[0].Offset != answer.BaseOffset + ((long)i * MessageBatchLimits.MessagesMax))
             {
                 // An election came between the parts of a retried batch. Clients take this code as a success without offsets.
                 found = KafkaError.DuplicateSequenceNumber;
             }
-            else if (result.Outcome is { Status: ApplyStatus.TooManyAborted })
+            else if (outcome.Status == ApplyStatus.TooManyAborted)
             {
                 answer.ErrorMessage = PublishProblems.TooManyAborted().Detail;
             }
@@ -290,6 +300,8 @@ internal sealed class ProduceAnswer(
     private sealed record ProducedPart(int Partition, IReadOnlyList<PendingBatch> Batches, KafkaError Error, string? Text)
     {
         public IReadOnlyList<int> RecordIndexes { get; init; } = [];
+
+        public WriteOperation? Write { get; init; }
 
         public bool HasLogTimestamps { get; init; }
 

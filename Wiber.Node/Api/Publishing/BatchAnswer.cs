@@ -2,6 +2,7 @@ using System.Text.Json;
 using Wiber.Client.Publishing;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 
@@ -11,10 +12,11 @@ namespace Wiber.Node.Api.Publishing;
 internal static class BatchAnswer
 {
     /// <exception cref="ProblemException">An id belongs to another payload, and <paramref name="keepsFirst"/> is false.</exception>
-    public static Task WriteAsync(HttpContext context, MessageBroker broker, IReadOnlyList<ApplyOutcome> outcomes, bool keepsFirst)
+    public static Task WriteAsync(HttpContext context, MessageBroker broker, WriteResult result, bool keepsFirst)
     {
+        IReadOnlyList<ApplyOutcome> outcomes = result.Outcomes;
         var conflicts = new IdConflicts();
-        List<int>[] positions = [.. outcomes.Select(outcome => FindConflicts(broker, outcome, conflicts))];
+        List<int>[] positions = [.. Enumerable.Range(0, outcomes.Count).Select(part => FindConflicts(result, part, conflicts))];
         if (!keepsFirst)
         {
             PublishProblems.RequireNoConflict(conflicts, WriteAll);
@@ -55,14 +57,13 @@ internal static class BatchAnswer
         json.WriteEndArray();
     }
 
-    private static List<int> FindConflicts(MessageBroker broker, ApplyOutcome outcome, IdConflicts conflicts)
+    private static List<int> FindConflicts(WriteResult result, int part, IdConflicts conflicts)
     {
         var positions = new List<int>();
-        if (outcome.IsStored && outcome.StoredCount < outcome.Count)
+        if (result.Outcomes[part] is { IsStored: true } outcome && outcome.StoredCount < outcome.Count)
         {
-            var originals = Originals.Of(broker, [outcome]);
-            positions.AddRange(Enumerable.Range(0, outcome.Count).Where(position => originals.PayloadDiffers(0, position)));
-            positions.ForEach(position => conflicts.Add(originals.FindConflictingId(0, position)));
+            positions.AddRange(Enumerable.Range(0, outcome.Count).Where(position => result.Describe(new(part, position)).PayloadDiffers));
+            positions.ForEach(position => conflicts.Add(result.FindId(new(part, position))));
         }
 
         return positions;

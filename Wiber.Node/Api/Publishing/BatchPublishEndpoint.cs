@@ -1,19 +1,20 @@
 using System.Text;
 using Wiber.Client.Messages;
-using Wiber.Client.Mirroring;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using WiberHeaders = Wiber.Client.Api.WiberHeaders;
 
 namespace Wiber.Node.Api.Publishing;
 
 /// <summary>
-/// <c>POST /v1/batches?acks=quorum</c>: stores message batches as the client encoded them, for topics and partitions that they
+/// <c>POST /v1/batches</c>: stores message batches as the client encoded them, for topics and partitions that they
 /// name, see <see cref="BatchFrame"/>. They are appended all or none, one behind the other.
 /// </summary>
 /// <remarks>
@@ -25,8 +26,7 @@ namespace Wiber.Node.Api.Publishing;
 /// id_conflict, 413 too_large, 415 unsupported_content_type, 503 no_leader, overloaded, 504 outcome_unknown.
 /// </remarks>
 internal sealed class BatchPublishEndpoint(
-    MessageBroker broker, Leadership leadership, LogProposer proposer, AdmissionControl admission, NodeLimits limits,
-    Publisher publisher)
+    MessageBroker broker, Leadership leadership, AdmissionControl admission, NodeLimits limits, TopicResolver topics, Publisher publisher)
 {
     public async Task HandleAsync(HttpContext context)
     {
@@ -34,71 +34,54 @@ internal sealed class BatchPublishEndpoint(
         Query.AllowOnly(request, "acks", "keepFirst");
         bool keepsFirst = PublishProblems.KeepsFirst(request);
         RequestContentType.Require(request.ContentType, BatchFrame.MediaType);
-        _ = AcksText.TryParse(Query.Choice(request, "acks", AcksText.All), out TopicAcks acks);
+        ProposalAcks? acks = AcksText.Read(request);
+        WritePolicy policy = ReadPolicy(request, WritePolicy.WholeBatch);
         await leadership.RequireAsync(request);
         using RequestBody body = await RequestBody.ReadAsync(request, limits.RequestBytes, context.RequestAborted);
         List<BatchTarget> targets = ReadTargets(body.Span);
         body.ReturnBuffer();
-        var caller = Caller.Of(request);
+        Caller caller = Caller.Of(request) with { Hint = request.Headers[Client.Api.PublishHint.Header] };
         ILookup<string, int> positions = Enumerable.Range(0, targets.Count).ToLookup(i => targets[i].Topic);
 
         // Check all batches first, so that a rejected request creates no topic.
         foreach (IGrouping<string, int> topic in positions)
         {
             caller.Require(ClientAction.Publish, topic.Key);
-            RequireAdmissible(caller, targets, topic, await publisher.ForeseeAsync(topic.Key, context.RequestAborted));
+            RequireAdmissible(caller, targets, topic, await topics.FindConfigAsync(topic.Key, context.RequestAborted));
         }
 
-        var topics = new Dictionary<string, TopicDescription>(positions.Count);
-        foreach (IGrouping<string, int> topic in positions)
+        var parts = new WritePart[targets.Count];
+        for (int i = 0; i < parts.Length; i++)
         {
-            topics[topic.Key] = await publisher.FindTopicAsync(topic.Key, caller);
+            parts[i] = new WritePart(await topics.FindAsync(targets[i].Topic, caller), targets[i].Batch);
         }
 
-        if (targets.Count == 0)
+        if (parts.Length == 0)
         {
             await JsonAnswer.WriteAsync(context.Response, json => json.WriteRawValue("[]"u8));
             return;
         }
 
-        // A mirror keeps the partitions of its source, as a Kafka producer keeps its choice.
-        int[] following = [.. Enumerable.Range(0, targets.Count).Where(i => topics[targets[i].Topic].Config.FollowsKeys && !targets[i].IsMirrored)];
-        foreach (int i in following)
-        {
-            publisher.RequireKeyPartitions(targets[i].Topic, [targets[i].Proposal]);
-            acks = TopicAcks.Quorum;
-        }
-
-        targets.ForEach(publisher.RequireNoWaitingConflict);
-        if (targets.Exists(target => publisher.MustCompare(target.Topic, AcksText.ForProposal(acks), target.Batch.Body)))
-        {
-            acks = TopicAcks.Quorum;
-        }
-
-        var batches = new PendingBatch[targets.Count];
-        caller = caller with { Hint = context.Request.Headers[Client.Api.PublishHint.Header] };
-        for (int i = 0; i < batches.Length; i++)
-        {
-            TopicDescription topic = topics[targets[i].Topic];
-            batches[i] = new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, targets[i].Batch), AcksText.ForProposal(acks));
-        }
-
-        PublishResult result = await proposer.ProposeAsync(batches);
-        if (result.Status == ProposalStatus.Accepted)
+        WriteResult result = await publisher.WriteAsync(caller, new WriteOperation(publisher.Context, policy, parts) { RequestedAcks = acks });
+        if (result.Append.Status == ProposalStatus.Accepted)
         {
             context.Response.StatusCode = StatusCodes.Status202Accepted;
             await JsonAnswer.WriteAsync(context.Response, json => BatchAnswer.WriteAccepted(json, targets));
             return;
         }
 
-        IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(leadership, result, request);
-        if (following.Length > 0 && !await publisher.TryDeleteOutdatedAsync(following.Select(i => outcomes[i])))
-        {
-            throw new ProblemException(PublishProblems.OutcomeUnknown());
-        }
-
-        await BatchAnswer.WriteAsync(context, broker, outcomes, keepsFirst);
+        PublishProblems.RequireApplied(leadership, result.Append, request);
+        await BatchAnswer.WriteAsync(context, broker, result, keepsFirst);
     }
+
+    /// <summary>Returns the policy that a request names, or that of its route.</summary>
+    /// <exception cref="ProblemException">The policy is unknown.</exception>
+    internal static WritePolicy ReadPolicy(HttpRequest request, WritePolicy ofRoute) => (string?)request.Headers[WiberHeaders.WritePolicy] switch
+    {
+        null => ofRoute,
+        WiberHeaders.MirrorPolicy => WritePolicy.Verbatim,
+        _ => throw new ProblemException(Problem.InvalidArgument($"header {WiberHeaders.WritePolicy} must be {WiberHeaders.MirrorPolicy}, or be omitted")),
+    };
 
     /// <summary>Copies every batch into a record of its own; that is the only time its bytes are copied.</summary>
     internal static List<BatchTarget> ReadTargets(ReadOnlySpan<byte> body)
@@ -127,10 +110,7 @@ internal sealed class BatchPublishEndpoint(
 
     private void RequireAdmissible(in Caller caller, List<BatchTarget> targets, IGrouping<string, int> topic, TopicConfig config)
     {
-        var destination = new BatchDestination(topic.Key, config.Partitions, config.MessageBytesMax)
-        {
-            RequiresKeys = config.Compaction is not null,
-        };
+        var destination = new BatchDestination(topic.Key, config);
         foreach (int i in topic)
         {
             if (admission.CheckBatch(caller, destination, targets[i].Batch) is { } problem)
@@ -153,10 +133,6 @@ internal sealed class BatchPublishEndpoint(
 internal sealed record BatchTarget(string Topic, int Partition, int Count, int PayloadBytesMax, Proposal Proposal)
 {
     public EncodedBatch Batch => new(Proposal, PayloadBytesMax);
-
-    public bool IsMirrored => MessageBatchReader.TryOpen(Batch.Body, out MessageBatchReader batch, out _)
-        && batch.MoveNext()
-        && batch.Current.Headers.ToArray() is [.., { Name: MirrorCopy.OffsetHeader }];
 
     /// <summary>Takes a copy of a valid batch with its checksum.</summary>
     /// <param name="batch">The batch.</param>

@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.StateMachine;
 using Problem = Wiber.Node.Api.Problems.Problem;
 

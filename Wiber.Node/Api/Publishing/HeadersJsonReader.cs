@@ -2,6 +2,7 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Background.Writes;
 
 namespace Wiber.Node.Api.Publishing;
 

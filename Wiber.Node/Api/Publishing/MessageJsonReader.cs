@@ -5,6 +5,7 @@ using Wiber.Client.Messages;
 using Wiber.Client.Text;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Background.Writes;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Publishing;

@@ -12,9 +12,8 @@ using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Watching;
-using Wiber.Node.Broker;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
@@ -24,7 +23,7 @@ namespace Wiber.Node.Api.Publishing;
 /// <c>GET /v1/publish</c> with <c>Upgrade: wiber-publish</c>: single messages over one connection, see <see cref="PublishFrame"/>.
 /// </summary>
 internal sealed class PublishConnectionEndpoint(
-    MessageBroker broker, ReplicaLoop loop, Leadership leadership, LogProposer proposer, AdmissionControl admission,
+    ReplicaLoop loop, Leadership leadership, LogProposer proposer, AdmissionControl admission, TopicResolver topics,
     NodeLimits limits, FatalErrors fatal, Publisher publisher, PipelinedStarts starts, RequestKind kind, FaultEffects faults,
     CancellationToken stopping)
 {
@@ -51,7 +50,7 @@ internal sealed class PublishConnectionEndpoint(
         // A redirect to the leader must not name the path of the upgrade request.
         Caller caller = Caller.Of(context.Request) with { Request = null };
         var connection = new PublishConnection(
-            broker, loop, leadership, proposer, admission, limits, fatal, publisher, starts, caller, kind,
+            loop, leadership, proposer, admission, topics, limits, fatal, publisher, starts, caller, kind,
             new GatheredOutput(context, stream, ended.Token));
         try
         {
@@ -65,11 +64,11 @@ internal sealed class PublishConnectionEndpoint(
 }
 
 /// <summary>
-/// A connection on which a client publishes without waiting. Its messages are proposed together as they came, and answered by the
-/// thread that applied them.
+/// A connection on which a client pipelines single messages. Those that arrive together are proposed together, and the applying thread
+/// writes their responses.
 /// </summary>
 internal sealed class PublishConnection(
-    MessageBroker broker, ReplicaLoop loop, Leadership leadership, LogProposer proposer, AdmissionControl admission,
+    ReplicaLoop loop, Leadership leadership, LogProposer proposer, AdmissionControl admission, TopicResolver topics,
     NodeLimits limits, FatalErrors fatal, Publisher publisher, PipelinedStarts starts, Caller caller, RequestKind kind,
     GatheredOutput output)
 {
@@ -77,7 +76,7 @@ internal sealed class PublishConnection(
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>What was sent last of that which cannot be proposed at once.</summary>
+    /// <summary>The last request that had to wait. Later requests queue after it, to keep their order.</summary>
     private Task _later = Task.CompletedTask;
 
     /// <summary>Takes requests until the client sends no more, or something else.</summary>
@@ -106,50 +105,21 @@ internal sealed class PublishConnection(
         await output.WaitAsync(0);
     }
 
-    /// <summary>Tells the client what became of a message. What is written goes out with <see cref="GatheredOutput.Flush"/>.</summary>
-    public void Answer(PipelinedMessage message, in ProposalResult result)
+    /// <summary>Responds to a message. It runs on the applying thread, which then calls <see cref="Flush"/>.</summary>
+    public void Complete(PipelinedMessage message, in ProposalResult appended)
     {
-        if (message.MayOutdateValues && result.Outcome is { IsStored: true } written)
+        var append = AppendResult.Of(appended);
+        if (message.Write.NeedsCleanUp || appended.Outcome is { IsStored: true, StoredCount: 0 })
         {
-            // This thread applies the log, and must not read it.
+            // The clean-up and the original of a duplicate need the log, which the applying thread must not read.
             ThreadPool.UnsafeQueueUserWorkItem(
-                static told => _ = told.Connection.DeleteOutdatedAsync(told.Message, told.Outcome),
-                (Connection: this, Message: message, Outcome: written),
+                static state => _ = state.Connection.CompleteAsync(state.Message, state.Append),
+                (Connection: this, Message: message, Append: append),
                 preferLocal: false);
-        }
-        else if (message.IsJob && result.Outcome is { IsStored: true } stored && StartedJobs.FindLoss(broker, stored.Topic, stored) is { } loss)
-        {
-            Refuse(message.Number, loss, message);
-        }
-        else if (message.IsJob && result.Outcome is { IsStored: true } repeated && StartedJobs.IsNotQueued(broker, repeated.Topic, repeated, 0))
-        {
-            // The client repeats the start on the queue's route, which returns the result.
-            Refuse(message.Number, new(StatusCodes.Status409Conflict, WiberErrorCodes.IdConflict, IdConflicts.DescribeNotQueued("of the job")), message);
-        }
-        else if (result.Outcome is { IsStored: true } outcome && outcome[0].Duplicate)
-        {
-            // When the original was stored is in the log, and who tells has no time to look there.
-            ThreadPool.UnsafeQueueUserWorkItem(
-                static told => told.Connection.AnswerDuplicate(told.Message, told.Outcome),
-                (Connection: this, Message: message, Outcome: outcome),
-                preferLocal: false);
-        }
-        else if (result is { Status: ProposalStatus.Applied, Outcome: { } applied } && PublishProblems.Of(applied) is null)
-        {
-            AnswerStored(message, applied, applied.TimestampUs);
-        }
-        else if (result.Status == ProposalStatus.Accepted)
-        {
-            var place = new PublishFramePlace(message.Partition, null, null, false);
-            output.Add((message, place), static (target, told) => PublishFrame.WriteStored(
-                target, told.message.Number, StatusCodes.Status202Accepted, told.place, []));
-            message.End(StatusCodes.Status202Accepted);
         }
         else
         {
-            Refuse(message.Number, result.Outcome is { } refused
-                ? PublishProblems.Of(refused)!
-                : PublishProblems.Of(leadership, new PublishResult(result.Status, [], result.Leader), null), message);
+            Respond(message, message.Write.Complete(append));
         }
     }
 
@@ -164,6 +134,28 @@ internal sealed class PublishConnection(
         }
 
         PublishFrame.WriteProblem(target, number, problem.Status, problem.RetryAfterSeconds, document.WrittenSpan);
+    }
+
+    /// <summary>Returns the size of the payload.</summary>
+    /// <exception cref="ProblemException">The batch is not one valid message.</exception>
+    internal static int Validate(ReadOnlySpan<byte> batch, TopicDescription topic)
+    {
+        if (!MessageBatchValidator.TryValidate(batch, out MessageBatchProblem problem, out int payloadBytes))
+        {
+            throw new ProblemException(
+                PublishProblems.Of(problem with { Position = MessageBatchProblem.WholeBatch }, topic.Config.MessageBytesMax));
+        }
+
+        MessageBatchReader.TryOpen(batch, out MessageBatchReader reader, out _);
+        if (reader.Count != 1 || reader.ChosenOutOf > 0)
+        {
+            throw new ProblemException(Problem.InvalidMessage(
+                $"the batch in a publish frame must contain exactly one message (this one has {reader.Count}), "
+                + "and must not be copied from the response to a filtered fetch; encode each message as a new batch"));
+        }
+
+        PublishProblems.RequireOwnNumber(reader);
+        return payloadBytes;
     }
 
     private void Publish(IReadOnlyList<PipelinedRequest> requests, CancellationToken ended)
@@ -184,7 +176,7 @@ internal sealed class PublishConnection(
             }
             else if (isLeader && _later.IsCompleted && TryFindTopic(request) is { } topic)
             {
-                if (TryPlace(request, topic, held) is { } message)
+                if (TryAdmit(request, topic, held) is { } message)
                 {
                     proposals.Add(message);
                 }
@@ -204,25 +196,21 @@ internal sealed class PublishConnection(
     }
 
     private TopicDescription? TryFindTopic(PipelinedRequest request) =>
-        request.Header.IsJob ? starts.TryFindTopic(caller, request.Topic, request.Batch) : publisher.FindReadyTopic(request.Topic);
+        request.Header.IsJob ? starts.TryFindTopic(caller, request.Topic, request.Batch) : topics.TryFind(request.Topic);
 
-    private PipelinedMessage? TryPlace(PipelinedRequest request, TopicDescription topic, LimitUse held)
+    private PipelinedMessage? TryAdmit(PipelinedRequest request, TopicDescription topic, LimitUse held)
     {
         try
         {
-            ProposalAcks acks = AcksText.ForProposal(request.Header.Acks is { } asked ? (TopicAcks)asked : topic.Config.Acks);
-            return new PipelinedMessage(
-                this,
-                request.Header.Number,
-                publisher.Place(caller, topic, request.Batch, request.Header.HasPartition),
-                request.Header.IsJob || topic.Config.FollowsKeys || publisher.MustCompare(topic.Name, acks, request.Batch)
-                    ? ProposalAcks.Quorum
-                    : acks,
-                new PipelinedUse(kind, NodeActivities.StartPublish(kind, request.Topic, request.Header.Trace), held))
+            WritePart part = publisher.Context.Router.Route(topic, request.Batch, Validate(request.Batch, topic), request.Header.HasPartition);
+            var write = new WriteOperation(publisher.Context, request.Header.IsJob ? WritePolicy.Jobs : WritePolicy.WholeBatch, part)
             {
-                IsJob = request.Header.IsJob,
-                MayOutdateValues = topic.Config.FollowsKeys,
+                RequestedAcks = (ProposalAcks?)request.Header.Acks,
+                Queue = request.Header.IsJob ? topic.Name : null,
             };
+            AdmittedBatch batch = publisher.Admit(caller, write, static (admitted, _) => admitted)[0];
+            var use = new PipelinedUse(kind, NodeActivities.StartPublish(kind, request.Topic, request.Header.Trace), held);
+            return new PipelinedMessage(this, request.Header.Number, write, batch, use);
         }
         catch (ProblemException exception)
         {
@@ -232,7 +220,7 @@ internal sealed class PublishConnection(
         }
     }
 
-    /// <summary>Publishes what needs something first: a leader, its topic, or those that were sent before it and do.</summary>
+    /// <summary>Publishes a request that must wait for a leader, for its topic, or for an earlier request.</summary>
     private async Task PublishLaterAsync(PipelinedRequest request, LimitUse held, Task before, CancellationToken ended)
     {
         Problem problem;
@@ -243,8 +231,8 @@ internal sealed class PublishConnection(
             leadership.Require(null);
             TopicDescription topic = request.Header.IsJob
                 ? await starts.FindTopicAsync(caller, request.Topic, request.Frame.AsMemory(request.BatchStart), ended)
-                : await publisher.FindTopicAsync(request.Topic, caller);
-            if (TryPlace(request, topic, held) is { } message)
+                : await topics.FindAsync(request.Topic, caller);
+            if (TryAdmit(request, topic, held) is { } message)
             {
                 proposer.ProposeEach([message]);
             }
@@ -275,67 +263,60 @@ internal sealed class PublishConnection(
         output.Flush();
     }
 
-    private async Task DeleteOutdatedAsync(PipelinedMessage message, ApplyOutcome outcome)
+    private async Task CompleteAsync(PipelinedMessage message, AppendResult append)
     {
-        bool isDone = false;
         try
         {
-            isDone = await publisher.TryDeleteOutdatedAsync([outcome]);
+            Respond(message, await publisher.CompleteAsync(message.Write, append));
         }
 #pragma warning disable CA1031 // The client must get a response; corruption stops the node.
         catch (Exception exception)
 #pragma warning restore CA1031
         {
             fatal.StopIfCorrupt(exception);
+            Refuse(message.Number, PublishProblems.OutcomeUnknown(), message);
         }
 
-        message.MayOutdateValues = false;
-        Answer(message, isDone ? new ProposalResult(ProposalStatus.Applied, outcome) : new ProposalResult(ProposalStatus.OutcomeUnknown));
         output.Flush();
     }
 
-    private void AnswerDuplicate(PipelinedMessage message, ApplyOutcome outcome)
+    private void Respond(PipelinedMessage message, WriteResult result)
     {
-        long? timestampUs = null;
-        (bool payloadDiffers, bool isSuperseded) = (false, false);
-        try
+        if (result.Append.Status == ProposalStatus.Accepted)
         {
-            var originals = Originals.Of(broker, [outcome]);
-            timestampUs = originals.FindTime(outcome, outcome[0]);
-            payloadDiffers = originals.PayloadDiffers(0, 0);
-            isSuperseded = originals.IsSuperseded(0, 0);
-        }
-#pragma warning disable CA1031 // It is stored whatever the log says of its time; what shows damage stops the node.
-        catch (Exception exception)
-#pragma warning restore CA1031
-        {
-            fatal.StopIfCorrupt(exception);
+            var accepted = new PublishFramePlace(message.Write.Parts[0].Batch.Open().Partition, null, null, false);
+            output.Add((message.Number, accepted), static (target, state) =>
+                PublishFrame.WriteStored(target, state.Number, StatusCodes.Status202Accepted, state.accepted, []));
+            message.End(StatusCodes.Status202Accepted);
+            return;
         }
 
-        AnswerStored(message, outcome, timestampUs, payloadDiffers, isSuperseded);
-        output.Flush();
-    }
-
-    private void AnswerStored(
-        PipelinedMessage message, ApplyOutcome outcome, long? timestampUs, bool payloadDiffers = false, bool isSuperseded = false)
-    {
-        bool isCancelled = broker.RepeatsCancelledJob(outcome, outcome[0]);
-        output.Add((message, outcome, timestampUs, isCancelled, payloadDiffers, isSuperseded), static (target, told) =>
+        if (PublishProblems.Find(leadership, result) is { } problem)
         {
-            MessageOutcome place = told.outcome[0];
-            MessageBatchReader batch = told.outcome.OpenBatch();
+            Refuse(message.Number, problem, message);
+            return;
+        }
+
+        MessageResult stored = result.Describe(default);
+        if (stored.IsNotQueued)
+        {
+            // The client repeats the start on the queue's route, which returns the result.
+            Refuse(message.Number, new(StatusCodes.Status409Conflict, WiberErrorCodes.IdConflict, IdConflicts.DescribeNotQueued("of the job")), message);
+            return;
+        }
+
+        var place = new PublishFramePlace(stored.Partition, stored.Offset, stored.TimestampUs, stored.IsDuplicate)
+        {
+            IsCancelled = stored.IsCancelled,
+            PayloadDiffers = stored.PayloadDiffers,
+            IsSuperseded = stored.IsSuperseded,
+        };
+        output.Add((message.Number, place, Outcome: result.Outcomes[0]), static (target, state) =>
+        {
+            MessageBatchReader batch = state.Outcome.OpenBatch();
             batch.MoveNext();
-            PublishFrame.WriteStored(
-                target,
-                told.message.Number,
-                StatusCodes.Status200OK,
-                new PublishFramePlace(place.Partition, place.Offset, told.timestampUs, place.Duplicate)
-                {
-                    IsCancelled = told.isCancelled,
-                    PayloadDiffers = told.payloadDiffers,
-                    IsSuperseded = told.isSuperseded,
-                },
-                MessageId.Of(batch.Current, told.outcome.IdIndex, 0, stackalloc byte[MessageId.BytesMax]));
+            ReadOnlySpan<byte> id = MessageId.Of(batch.Current, state.Outcome.IdIndex, 0, stackalloc byte[MessageId.BytesMax]);
+            PublishFrame.WriteStored(target, state.Number, StatusCodes.Status200OK, state.place, id);
         });
         message.End(StatusCodes.Status200OK);
     }
@@ -349,20 +330,15 @@ internal sealed class PublishConnection(
 
 /// <summary>A message of a <see cref="PublishConnection"/> that was proposed.</summary>
 internal sealed class PipelinedMessage(
-    PublishConnection connection, uint number, PlacedMessage placed, ProposalAcks acks, PipelinedUse use)
-    : PendingBatch(placed.Batch, acks)
+    PublishConnection connection, uint number, WriteOperation write, AdmittedBatch batch, PipelinedUse use)
+    : PendingBatch(batch, write.Acks)
 {
-    private readonly Activity? _replication = NodeActivities.StartReplication(use.Span, placed.Batch.Proposal.Record.Length);
+    private readonly Activity? _replication = NodeActivities.StartReplication(use.Span, batch.Proposal.Record.Length);
 
     /// <summary>The client's number for it.</summary>
     public uint Number => number;
 
-    public int Partition => placed.Partition;
-
-    public bool IsJob { get; init; }
-
-    /// <summary>Whether other partitions must still be checked for its key before it is acknowledged.</summary>
-    public bool MayOutdateValues { get; set; }
+    public WriteOperation Write => write;
 
     /// <summary>It was answered with this status.</summary>
     public void End(int status)
@@ -379,7 +355,7 @@ internal sealed class PipelinedMessage(
     {
         NodeActivities.NoteOutcome(_replication, result.Status);
         _replication?.Dispose();
-        connection.Answer(this, result);
+        connection.Complete(this, result);
     }
 }
 

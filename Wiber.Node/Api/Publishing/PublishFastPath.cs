@@ -14,8 +14,8 @@ using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Watching;
 using Wiber.Node.Background;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Model;
-using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 
@@ -27,8 +27,8 @@ namespace Wiber.Node.Api.Publishing;
 /// or a wait goes to Kestrel and <see cref="PublishEndpoint"/>.
 /// </summary>
 internal sealed class PublishFastPath(
-    NodeId self, LiveSettings settings, MessageBroker broker, ReplicaLoop loop, Leadership leadership, LogProposer proposer,
-    AdmissionControl admission, NodeLimits limits, ClusterGate cluster, Publisher publisher, FaultTable faults, RequestKind kind)
+    NodeId self, LiveSettings settings, ReplicaLoop loop, LogProposer proposer,
+    TopicResolver topics, NodeLimits limits, ClusterGate cluster, Publisher publisher, FaultTable faults, RequestKind kind)
     : IFastPath
 {
     private const int HeadBytesMax = 256;
@@ -44,34 +44,34 @@ internal sealed class PublishFastPath(
             || !(post.ClusterId.IsEmpty || Ascii.Equals(post.ClusterId, cluster.Id))
             || !(post.Node.IsEmpty || Ascii.Equals(post.Node, ForwardRule.AnyNode) || Ascii.Equals(post.Node, self.Value))
             || !settings.AnswersTo(new HostString(Encoding.ASCII.GetString(post.Host)).Host)
-            || broker.FindDestination(Encoding.ASCII.GetString(post.Topic)) is not { Config.FollowsKeys: false } topic
-            || !publisher.IsReady(topic)
+            || topics.TryFind(Encoding.ASCII.GetString(post.Topic)) is not { Config.FollowsKeys: false } topic
             || !(post.AsksQuorum || topic.Config.Acks == TopicAcks.Quorum)
             || LimitUse.TryOf(limits.RequestBytes, post.Body.Length) is not { } held)
         {
             return false;
         }
 
-        if (TryEncode(post, topic) is not { } batch)
+        if (TryAdmit(post, topic, connection, held) is not { } proposals)
         {
             held.Dispose();
             return false;
         }
 
-        proposer.ProposeEach([new FastPathProposal(this, connection, batch, held)]);
+        proposer.ProposeEach(proposals);
         return true;
     }
 
     /// <summary>Sends the result of the proposal to the client.</summary>
-    public void Respond(FastPathConnection connection, in ProposalResult result, long arrived)
+    public void Respond(FastPathConnection connection, WriteOperation write, in ProposalResult appended, long arrived)
     {
-        if (result.Outcome is { StoredCount: 1 } outcome)
+        WriteResult result = write.Complete(AppendResult.Of(appended));
+        if (result.Outcomes is [{ StoredCount: 1 }])
         {
-            Respond(connection, StatusCodes.Status200OK, JsonAnswer.ContentType, json => PublishAnswer.WriteOne(json, outcome), arrived);
+            Respond(connection, StatusCodes.Status200OK, JsonAnswer.ContentType, json => PublishResponse.WriteOne(json, result, default), arrived);
         }
-        else if (result.Status == ProposalStatus.OutcomeUnknown)
+        else if (result.Append.Status == ProposalStatus.OutcomeUnknown)
         {
-            Problem problem = PublishProblems.Of(leadership, new PublishResult(result.Status, []), null);
+            Problem problem = PublishProblems.OutcomeUnknown();
             Respond(connection, problem.Status, ProblemWriter.ContentType, json => ProblemWriter.Write(json, problem), arrived);
         }
         else
@@ -81,20 +81,20 @@ internal sealed class PublishFastPath(
         }
     }
 
-    /// <summary>The log entry, or null unless the body is one valid message without a delay.</summary>
-    private AdmittedBatch? TryEncode(in PlainPost post, TopicDescription topic)
+    /// <summary>Returns null unless the body is one valid message without a delay or a conflict.</summary>
+    private FastPathProposal[]? TryAdmit(in PlainPost post, TopicDescription topic, FastPathConnection connection, LimitUse held)
     {
         try
         {
-            RoutedBatch batch = publisher.Begin(topic, null, post.Identity);
-            if (MessageJsonReader.ReadDocument(post.Body, batch) || batch.HasDelayed
-                || publisher.MayHaveWaitingIds(topic.Name, batch.Parts[0].Body.Span))
+            RoutedBatch batch = publisher.Context.Router.Begin(topic, partition: null, post.Identity);
+            if (MessageJsonReader.ReadDocument(post.Body, batch) || batch.HasDelayed)
             {
                 return null;
             }
 
             // The fast path reads no token, so its caller is anonymous.
-            return AdmittedBatch.Admit(admission, default, topic, batch.Seal(0));
+            var write = new WriteOperation(publisher.Context, WritePolicy.WholeBatch, topic, batch);
+            return publisher.Admit(default, write, (admitted, admittedWrite) => new FastPathProposal(this, connection, admittedWrite, admitted, held));
         }
         catch (ProblemException)
         {
@@ -124,12 +124,13 @@ internal sealed class PublishFastPath(
 }
 
 /// <summary>A message on the <see cref="PublishFastPath"/>.</summary>
-internal sealed class FastPathProposal(PublishFastPath fastPath, FastPathConnection connection, AdmittedBatch batch, LimitUse held)
+internal sealed class FastPathProposal(
+    PublishFastPath fastPath, FastPathConnection connection, WriteOperation write, AdmittedBatch batch, LimitUse held)
     : PendingBatch(batch)
 {
     protected override void OnCompleted(in ProposalResult result, bool mayInline)
     {
         held.Dispose();
-        fastPath.Respond(connection, result, Arrived);
+        fastPath.Respond(connection, write, result, Arrived);
     }
 }

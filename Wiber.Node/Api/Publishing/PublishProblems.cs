@@ -4,6 +4,7 @@ using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
@@ -19,15 +20,51 @@ internal static class PublishProblems
     /// <summary>The outcomes of a request that was decided in every part.</summary>
     /// <exception cref="ProblemException">It was not.</exception>
     public static IReadOnlyList<ApplyOutcome> RequireApplied(
-        Leadership leadership, PublishResult result, HttpRequest? request = null) =>
+        Leadership leadership, AppendResult result, HttpRequest? request = null) =>
         result.Status == ProposalStatus.Applied ? result.Outcomes : throw new ProblemException(Of(leadership, result, request));
 
-    /// <summary>Throws the problem of the first rejected part, or an unknown outcome if another part was stored.</summary>
-    public static void RequireStored(IReadOnlyList<ApplyOutcome> outcomes)
+    /// <exception cref="ProblemException">The write has a problem; see <see cref="Find"/>.</exception>
+    public static void RequireStored(Leadership leadership, WriteResult result, HttpRequest? request = null)
     {
-        if (outcomes.FirstOrDefault(outcome => Of(outcome) is not null) is not { } rejected)
+        if (Find(leadership, result, request) is { } problem)
         {
-            return;
+            throw new ProblemException(problem);
+        }
+    }
+
+    /// <summary>Returns null if every part of a write is stored, and its queue knows its jobs.</summary>
+    public static Problem? Find(Leadership leadership, WriteResult result, HttpRequest? request = null)
+    {
+        if (result.Append.Status != ProposalStatus.Applied)
+        {
+            return Of(leadership, result.Append, request);
+        }
+
+        if (FindRejection(result.Outcomes) is { } rejection)
+        {
+            return rejection;
+        }
+
+        return result.FindLostJob() is not var (queue, topic) ? null : new Problem(
+            StatusCodes.Status409Conflict,
+            WiberErrorCodes.QueueDeleted,
+            $"queue \"{queue}\" was deleted during the start; the message is stored in topic \"{topic}\", but no queue will run "
+            + "it unless it is declared with the existing messages. Start the job again, with a new id if it has one");
+    }
+
+    public static Problem Of(WriteRejection rejection) => rejection.Code switch
+    {
+        WiberErrorCodes.NotReady => Problem.NotReady(rejection.Detail),
+        WiberErrorCodes.InvalidMessage => Problem.InvalidMessage(rejection.Detail),
+        _ => new Problem(StatusCodes.Status409Conflict, rejection.Code, rejection.Detail),
+    };
+
+    /// <summary>Returns the problem of the first rejected part, or an unknown outcome if another part was stored.</summary>
+    public static Problem? FindRejection(IReadOnlyList<ApplyOutcome> outcomes)
+    {
+        if (outcomes.FirstOrDefault(static outcome => Of(outcome) is not null) is not { } rejected)
+        {
+            return null;
         }
 
         // Each partition's entry is checked by itself, against its sequences and the topic's settings at that time.
@@ -37,14 +74,14 @@ internal static class PublishProblems
         bool countsDuplicates = rejected.Status is ApplyStatus.MessageTooLarge or ApplyStatus.MissingKey;
         bool isPartial = outcomes.Any(
             outcome => outcome.Status == ApplyStatus.Stored || (countsDuplicates && outcome.Status == ApplyStatus.DuplicateBatch));
-        throw new ProblemException(isPartial ? PartlyStored(rejected, problem) : problem);
+        return isPartial ? PartlyStored(rejected, problem) : problem;
     }
 
     /// <summary>Why a request came to nothing, or may have.</summary>
     /// <param name="leadership">Knows who leads instead.</param>
     /// <param name="result">Neither applied nor accepted.</param>
     /// <param name="request">What to repeat at the leader, if it was asked by HTTP.</param>
-    public static Problem Of(Leadership leadership, PublishResult result, HttpRequest? request) => result.Status switch
+    public static Problem Of(Leadership leadership, AppendResult result, HttpRequest? request) => result.Status switch
     {
         ProposalStatus.NotLeader => leadership.NotLeader(result.Leader, request),
         ProposalStatus.NoLeader => Problem.NoLeader(),
@@ -211,10 +248,9 @@ internal static class AcksText
         return found >= 0;
     }
 
-    public static ProposalAcks ForProposal(TopicAcks acks) => acks switch
-    {
-        TopicAcks.Leader => ProposalAcks.Leader,
-        TopicAcks.None => ProposalAcks.None,
-        _ => ProposalAcks.Quorum,
-    };
+    public static ProposalAcks ForProposal(TopicAcks acks) => (ProposalAcks)acks;
+
+    /// <summary>Reads the parameter <c>acks</c>. Returns null if the request has none.</summary>
+    public static ProposalAcks? Read(HttpRequest request) =>
+        request.Query.ContainsKey("acks") && TryParse(Query.Choice(request, "acks", All), out TopicAcks acks) ? ForProposal(acks) : null;
 }

@@ -2,6 +2,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -41,7 +42,7 @@ internal sealed class ClaimRules(MessageBroker broker, Func<IEnumerable<TokenEnt
     {
         OwnerRow? current = broker.Owners.Find(resource, name);
         kind = kind == ClaimKind.FirstUse && current is not null && IsHeldForTeam(current, owner) ? ClaimKind.Handover : kind;
-        return ClaimResource.Replaces(current, owner, kind) && !(resource == OwnedResource.Topics && SharedTopics.Contains(name))
+        return ClaimResource.Replaces(current, owner, kind) && !(resource == OwnedResource.Topics && SharedTopicNames.Contains(name))
             ? new ClaimResource(owner, resource, name, kind)
             : null;
     }

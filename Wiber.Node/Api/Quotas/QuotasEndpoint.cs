@@ -10,6 +10,7 @@ using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Background.Delays;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -98,7 +99,7 @@ internal sealed class QuotasEndpoint(
     private ClaimResource ToClaim(string owner, string? topic) =>
         topic is null || !broker.Contains(OwnedResource.Topics, topic)
             ? throw new ProblemException(Problem.UnknownTopic(topic ?? ""))
-        : SharedTopics.Contains(topic)
+        : SharedTopicNames.Contains(topic)
             ? throw new ProblemException(Problem.InvalidArgument($"topic \"{topic}\" is used by Wiber itself and has no owner"))
         : new ClaimResource(owner, OwnedResource.Topics, topic, ClaimKind.Transfer);
 

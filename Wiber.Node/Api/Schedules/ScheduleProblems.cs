@@ -23,6 +23,11 @@ internal static class ScheduleProblems
             ? $"schedule \"{name}\" exists with other settings; {Client.Api.Remedies.ReplaceSchedule}, or choose another name"
             : $"the schedule name \"{name}\" is taken; choose another name"));
 
+    public static ProblemException ExistsInOtherZone(string name, string stored, string requested) => new(new Problem(
+        StatusCodes.Status409Conflict,
+        WiberErrorCodes.ScheduleExists,
+        $"schedule \"{name}\" exists with the time zone {stored}, not {requested}; specify that time zone, or {Client.Api.Remedies.ReplaceSchedule}"));
+
     public static ProblemException OwnerHasNoAccess(string name, string owner) => new(Problem.InvalidArgument(
         $"schedule \"{name}\" cannot run, because token \"{owner}\" has expired or may not publish to its topic; "
         + "create the schedule again to become its owner. To keep the owner, restore its right to publish or, if it has expired, "

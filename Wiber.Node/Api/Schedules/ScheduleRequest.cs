@@ -6,6 +6,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Model;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
@@ -50,7 +51,7 @@ internal sealed class ScheduleRequest
     /// <exception cref="ProblemException">A value is invalid.</exception>
     public ScheduleDefinition ToDefinition(string owner, bool isForQueue)
     {
-        if (SharedTopics.Contains(Topic))
+        if (SharedTopicNames.Contains(Topic))
         {
             throw Invalid($"topic \"{Topic}\" is used by Wiber itself and cannot have schedules");
         }

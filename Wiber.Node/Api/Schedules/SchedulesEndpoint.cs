@@ -5,6 +5,7 @@ using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background.Delays;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Schedules;
@@ -18,7 +19,7 @@ namespace Wiber.Node.Api.Schedules;
 /// <summary>Serves <c>/v1/schedules</c> on the leader. Every request can be repeated safely.</summary>
 internal sealed class SchedulesEndpoint(
     MessageBroker broker, Leadership leadership, LogProposer proposer, AdmissionControl admission, DelayedDelivery delays,
-    Func<Caller, ScheduleJsonWriter> createScheduleWriter, Publisher publisher, ReadGate gate,
+    Func<Caller, ScheduleJsonWriter> createScheduleWriter, TopicResolver topics, Publisher publisher, ReadGate gate,
     Authenticator? authenticator = null)
 {
     private const int RunIdCharsMax = 64;
@@ -57,7 +58,13 @@ internal sealed class SchedulesEndpoint(
 
             // Authorized first, because the comparison reveals the message.
             admission.Require(CommandRules.OperationOn(caller, old));
-            if (!wanted.Replace && (!old.Definition.HasEffectOf(definition) || (wanted.Paused && old.IsActive)))
+            string zone = old.Definition.TimeZone;
+            if (!wanted.Replace && !TimeZones.AreSame(zone, definition.TimeZone))
+            {
+                throw ScheduleProblems.ExistsInOtherZone(name, zone, definition.TimeZone);
+            }
+
+            if (!wanted.Replace && (!old.Definition.HasEffectOf(definition with { TimeZone = zone }) || (wanted.Paused && old.IsActive)))
             {
                 throw ScheduleProblems.Exists(name, isVisible: true);
             }
@@ -114,23 +121,16 @@ internal sealed class SchedulesEndpoint(
 
         var caller = Caller.Of(context.Request);
         StoredSchedule schedule = await RequireAsync(context);
-        TopicDescription topic = await publisher.FindTopicAsync(schedule.Definition.Topic, caller);
+        TopicDescription topic = await topics.FindAsync(schedule.Definition.Topic, caller);
         var run = new EncodedBatch(
             ScheduledRun.Encode(schedule, topic.Config, Now.Us, ScheduledRun.OnRequest, runId, new KeyRouter(broker).Choose),
             schedule.Definition.OpenMessage().Payload.Length);
-        PublishResult result = await proposer.ProposeAsync([new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, run))]);
-        IReadOnlyList<ApplyOutcome> outcomes = PublishProblems.RequireApplied(leadership, result, context.Request);
-        ScheduleProblems.RequireDone(schedule.Name, outcomes[0]);
-        if (!await publisher.TryDeleteOutdatedAsync(outcomes))
-        {
-            throw new ProblemException(PublishProblems.OutcomeUnknown());
-        }
-
+        WriteResult result = await publisher.WriteAsync(caller, new WriteOperation(publisher.Context, WritePolicy.Generated, new WritePart(topic, run)));
+        ScheduleProblems.RequireDone(schedule.Name, PublishProblems.RequireApplied(leadership, result.Append, context.Request)[0]);
         string? overlaps = broker.Schedules.Find(schedule.Name) is { Definition.SkipsIfUnfinished: true } current
             ? Array.Find(broker.Jobs.ListUnfinishedRuns(current), id => id.Length > 0 && id != $"{schedule.Name}@{runId}")
             : null;
-        await PublishAnswer.WriteAsync(
-            context.Response, broker, outcomes, [new MessagePart(0, 0)], AnswerShape.Single, keepsFirst: true, overlaps: overlaps);
+        await PublishResponse.WriteAsync(context.Response, result, [new MessagePart(0, 0)], ResponseShape.Single, keepsFirst: true, overlaps);
     }
 
     /// <summary>A stored schedule keeps its meaning, so it can be declared again.</summary>
@@ -220,7 +220,7 @@ internal sealed class SchedulesEndpoint(
     {
         var caller = Caller.Of(context.Request);
         proposer.Validate(command, caller);
-        TopicDescription topic = await publisher.FindTopicAsync(command.Definition.Topic, caller);
+        TopicDescription topic = await topics.FindAsync(command.Definition.Topic, caller);
         if (ScheduledRun.FindProblem(command.Definition, topic.Config) is { } problem)
         {
             throw new ProblemException(Problem.InvalidMessage(problem));

@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Problem = Wiber.Node.Api.Problems.Problem;
@@ -59,10 +60,9 @@ internal static class CompactionSettings
     /// <exception cref="ProblemException">The key index of a compacted topic is incomplete.</exception>
     public static void RequireIndexed(MessageBroker broker, string topic)
     {
-        if (broker.CountUnindexed(topic) is > 0 and var count)
+        if (KeyRules.DescribeIndexing(broker, topic) is { } indexing)
         {
-            throw new ProblemException(Problem.NotReady(
-                $"topic \"{topic}\" is still indexing {count} messages that were stored without compaction; retry later"));
+            throw new ProblemException(Problem.NotReady(indexing));
         }
     }
 

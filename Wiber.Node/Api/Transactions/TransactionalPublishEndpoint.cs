@@ -8,6 +8,7 @@ using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
@@ -24,7 +25,7 @@ namespace Wiber.Node.Api.Transactions;
 /// </summary>
 internal sealed class TransactionalPublishEndpoint(
     MessageBroker broker, Leadership leadership, LogProposer proposer, AdmissionControl admission, NodeLimits limits,
-    Publisher publisher, ReadGate gate)
+    TopicResolver topics, Publisher publisher, ReadGate gate)
 {
     /// <summary>A transaction outlasts its request only if the leader fails, and then the client resends it.</summary>
     private const int TimeoutMs = 30_000;
@@ -111,24 +112,19 @@ internal sealed class TransactionalPublishEndpoint(
     {
         var caller = Caller.Of(request);
         var sequences = new Dictionary<(string Topic, int Partition), int>();
-        var batches = new List<PendingBatch>();
+        var parts = new List<WritePart>();
         foreach (BatchTarget target in targets)
         {
             caller.Require(ClientAction.Publish, target.Topic);
             int first = sequences.GetValueOrDefault((target.Topic, target.Partition));
             sequences[(target.Topic, target.Partition)] = first + target.Count;
             EncodedBatch batch = Mark(target, new RecordNumbers(producer.ProducerId, producer.Epoch, first));
-            Broker.Model.TopicDescription topic = await publisher.FindTopicAsync(target.Topic, caller);
-            publisher.RequireNoWaitingConflict(target);
-            if (topic.Config.FollowsKeys && !target.IsMirrored)
-            {
-                publisher.RequireKeyPartitions(topic.Name, [batch.Proposal], isTransactional: true);
-            }
-
-            batches.Add(new PendingBatch(AdmittedBatch.Admit(admission, caller, topic, batch)));
+            parts.Add(new WritePart(await topics.FindAsync(target.Topic, caller), batch));
         }
 
-        return PublishProblems.RequireApplied(leadership, await proposer.ProposeAsync(batches), request)
+        WritePolicy policy = BatchPublishEndpoint.ReadPolicy(request, WritePolicy.Transaction);
+        WriteResult result = await publisher.WriteAsync(caller, new WriteOperation(publisher.Context, policy, [.. parts]));
+        return PublishProblems.RequireApplied(leadership, result.Append, request)
             .Select(ProblemOf)
             .FirstOrDefault(problem => problem is not null);
     }

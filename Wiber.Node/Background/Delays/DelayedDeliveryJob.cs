@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Node.Background.DiskSpace;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
@@ -36,7 +37,8 @@ internal sealed class DelayedDeliveryJob(
     private readonly DelayedWork _work = new(broker, delays.Tally);
     private readonly WaitingMessages _waiting = new(broker);
     private readonly ScheduleRewind _rewind = new(broker, delays, logger);
-    private readonly DueSchedules _recurring = new(broker, disk, mustWait ?? (_ => false), logger);
+    private readonly WriteContext _writes = new(broker, delays, status);
+    private readonly DueSchedules _recurring = new(new WriteContext(broker, delays, status), disk, mustWait ?? (_ => false), logger);
     private (string Queue, long DueUs)[] _delayedJobs = [];
     private ElapsedTime _elapsed;
     private Term _ledTerm;
@@ -206,14 +208,11 @@ internal sealed class DelayedDeliveryJob(
 
         DeliveryRound round = TakeDue(now);
         DeliveryPart[] parts = [.. round.Parts.Where(part => part.Places.Count > 0)];
-        Proposal[] proposals = [.. parts.Select(part => part.ToProposal())];
-        disk.Charge(proposals.Sum(proposal => (long)proposal.Record.Length));
-        var delivery = new ProposalBatch(proposals) { IsAtomic = true };
-        yield return delivery;
-        var outdated = ProposalBatch.Of(broker.PlanOutdated(delivery.Results.Select(result => result.Outcome), out bool isComplete));
-        if (outdated.Proposals.Length > 0)
+        var write = new WriteOperation(_writes, WritePolicy.Generated, Array.ConvertAll(parts, part => part.Seal()));
+        disk.Charge(write.Parts.Sum(part => (long)part.Batch.Proposal.Record.Length));
+        foreach (ProposalBatch step in write.Run())
         {
-            yield return outdated;
+            yield return step;
         }
 
         round.Blocked.ForEach(place => Retry(place, RemovalPauseUs));
@@ -221,21 +220,22 @@ internal sealed class DelayedDeliveryJob(
         LogDropped(done);
         Postpone(round.TooLarge, ApplyStatus.MessageTooLarge);
         Postpone(round.Keyless, ApplyStatus.MissingKey);
-        foreach ((DeliveryPart part, ProposalResult result) in parts.Zip(delivery.Results))
+        foreach ((int index, DeliveryPart part) in parts.Index())
         {
-            if (result.Outcome is { IsStored: true } outcome && outdated.IsApplied && isComplete)
+            ApplyOutcome? outcome = write.Result?.Outcomes.ElementAtOrDefault(index);
+            if (outcome is { IsStored: true })
             {
-                done.AddRange(TakeDelivered(part.Places, outcome));
+                done.AddRange(TakeDelivered(part.Places, write.Result!, index));
             }
-            else if (result.Outcome is null or { IsStored: true } or { Status: ApplyStatus.PartitionsChanged or ApplyStatus.UnknownTopic })
+            else if (outcome?.Status is null or ApplyStatus.PartitionsChanged or ApplyStatus.UnknownTopic)
             {
-                // Another leader may do it, or this one, who looks again what there is.
+                // The next round repeats the delivery, on this leader or on another.
                 part.Places.ForEach(_schedule.Put);
                 _needsRetry = true;
             }
             else
             {
-                Postpone(part.Places, result.Outcome.Status);
+                Postpone(part.Places, outcome.Status);
             }
         }
 
@@ -246,12 +246,11 @@ internal sealed class DelayedDeliveryJob(
     }
 
     /// <summary>Returns the messages that their topic has, and schedules another delivery of those whose id has another payload.</summary>
-    private List<DuePlace> TakeDelivered(List<DuePlace> places, ApplyOutcome outcome)
+    private List<DuePlace> TakeDelivered(List<DuePlace> places, WriteResult result, int part)
     {
         try
         {
-            var originals = Originals.Of(broker, [outcome]);
-            foreach (DuePlace place in places.Where((_, position) => originals.PayloadDiffers(0, position)))
+            foreach (DuePlace place in places.Where((_, position) => result.Describe(new(part, position)).PayloadDiffers))
             {
                 _schedule.Displaced.Add(place.Offset);
                 Retry(place, RemovalPauseUs);

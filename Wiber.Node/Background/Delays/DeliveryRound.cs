@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
@@ -27,6 +28,7 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
     private readonly Dictionary<(string Topic, int Partition), DeliveryPart> _parts = [];
     private readonly Dictionary<string, TopicDescription?> _topics = [];
     private readonly KeyRouter _keys = new(broker);
+    private readonly KeyRules _keyRules = new(broker);
     private ReadResult? _page;
     private long _pageFrom;
     private int _count;
@@ -80,8 +82,7 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
             return;
         }
 
-        if (topic.Config.FollowsKeys
-            && ((message.IsPayloadNull && broker.CountUnindexed(topic.Name) > 0) || broker.IsKeyBlocked(topic.Name, message.Key)))
+        if (_keyRules.FindObstacle(topic.Name, message) is not null)
         {
             Blocked.Add(place);
             return;
@@ -140,7 +141,7 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
             : (int)(offset % partitions));
         if (!_parts.TryGetValue((topic.Name, partition), out DeliveryPart? part))
         {
-            part = new DeliveryPart();
+            part = new DeliveryPart(topic);
             part.Batch.Begin(topic.Name, partition, chosenOutOf: chosen is null ? partitions : 0);
             _parts.Add((topic.Name, partition), part);
         }
@@ -150,12 +151,12 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
 }
 
 /// <summary>Messages that are due for one partition.</summary>
-internal sealed class DeliveryPart
+internal sealed class DeliveryPart(TopicDescription topic)
 {
     public MessageBatchWriter Batch { get; } = new();
 
     /// <summary>Where they waited.</summary>
     public List<DuePlace> Places { get; } = [];
 
-    public Proposal ToProposal() => Proposal.Of(EntryKind.Messages, Batch.Body.Span);
+    public WritePart Seal() => new(topic, new EncodedBatch(Proposal.Of(EntryKind.Messages, Batch.Body.Span), LargestPayloadBytes: 0));
 }

@@ -1,24 +1,28 @@
 using Wiber.Client.Api;
 using Wiber.Node.Background.DiskSpace;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
+using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Background.Delays;
 
 /// <summary>The step of <see cref="DelayedDeliveryJob"/> that publishes one occurrence of each schedule that is due.</summary>
-internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<ScheduleDefinition, bool> mustWait, ILogger logger)
+internal sealed class DueSchedules(WriteContext writes, DiskBudget disk, Func<ScheduleDefinition, bool> mustWait, ILogger logger)
 {
     private const int RunsPerBatch = 250;
 
     /// <summary>Set while all due schedules must wait. It delays no other schedule, because occurrences are whole seconds.</summary>
     private long _retryUs;
 
+    private MessageBroker Broker => writes.Broker;
+
     /// <summary>When the next schedule is due; null if there is none.</summary>
-    public long? NextDueUs => broker.Schedules.NextDueUs is { } dueUs ? Math.Max(dueUs, _retryUs) : null;
+    public long? NextDueUs => Broker.Schedules.NextDueUs is { } dueUs ? Math.Max(dueUs, _retryUs) : null;
 
     public IEnumerable<ProposalBatch> Run(CalendarTime now)
     {
@@ -30,32 +34,41 @@ internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<S
         }
 
         _retryUs = nextSecondUs;
-        foreach (StoredSchedule[] chunk in broker.Schedules.FindDue(now)
+        foreach (StoredSchedule[] chunk in Broker.Schedules.FindDue(now)
             .Where(schedule => disk.FullDisk is null && !mustWait(schedule.Definition))
-            .Where(schedule => !broker.IsKeyBlocked(schedule.Definition.Topic, schedule.Definition.OpenMessage().Key))
+            .Where(schedule => writes.Keys.FindObstacle(schedule.Definition.Topic, schedule.Definition.OpenMessage()) is null)
             .Chunk(RunsPerBatch))
         {
-            Proposal[] proposals = Array.ConvertAll(chunk, schedule => Plan(schedule, now));
-            if (disk.Take(proposals.Sum(proposal => (long)proposal.Record.Length)) is null)
+            (Proposal Entry, TopicDescription? Topic)[] planned = Array.ConvertAll(chunk, schedule => Plan(schedule, now));
+            if (disk.Take(planned.Sum(each => (long)each.Entry.Record.Length)) is not null)
             {
-                _retryUs = 0;
-                var runs = new ProposalBatch(proposals);
-                yield return runs;
-                if (broker.PlanOutdated(runs.Results.Select(result => result.Outcome), out _) is [_, ..] deletions)
-                {
-                    yield return ProposalBatch.Of(deletions);
-                }
+                continue;
+            }
+
+            _retryUs = 0;
+            if (planned.Where(each => each.Topic is null).Select(each => each.Entry).ToArray() is [_, ..] commands)
+            {
+                yield return new ProposalBatch(commands);
+            }
+
+            WritePart[] runs = [.. planned.Where(each => each.Topic is not null).Select(each => new WritePart(each.Topic!, new(each.Entry, 0)))];
+            foreach (ProposalBatch step in runs.Length == 0 ? [] : new WriteOperation(writes, WritePolicy.DueSchedule, runs).Run(isAtomic: false))
+            {
+                yield return step;
             }
         }
     }
 
-    private static Proposal Encode(StoredSchedule schedule, ScheduleState state, long nextUs) =>
-        Proposal.Of(EntryKind.Command, new PlanSchedule(schedule.Name, schedule.Version, state, nextUs).Encode());
+    private static (Proposal, TopicDescription?) Encode(BrokerCommand command) => (Proposal.Of(EntryKind.Command, command.Encode()), null);
 
-    private Proposal Plan(StoredSchedule schedule, CalendarTime now)
+    private static (Proposal, TopicDescription?) Encode(StoredSchedule schedule, ScheduleState state, long nextUs) =>
+        Encode(new PlanSchedule(schedule.Name, schedule.Version, state, nextUs));
+
+    /// <summary>Returns a run with its topic, or a command.</summary>
+    private (Proposal, TopicDescription?) Plan(StoredSchedule schedule, CalendarTime now)
     {
         ScheduleDefinition definition = schedule.Definition;
-        if (broker.FindConfig(definition.Topic) is not { } config)
+        if (Broker.FindDestination(definition.Topic) is not { Config: var config } topic)
         {
             return Encode(schedule, ScheduleState.TopicDeleted, schedule.NextUs);
         }
@@ -94,12 +107,12 @@ internal sealed class DueSchedules(MessageBroker broker, DiskBudget disk, Func<S
         }
 
         long nextUs = calendar.FindUnpublished(schedule, dueUs);
-        return definition.SkipsIfUnfinished && broker.Jobs.ListUnfinishedRuns(schedule).Length > 0
-            ? Proposal.Of(EntryKind.Command, new SkipOccurrence(schedule.Name, schedule.Version, nextUs).Encode())
-            : ScheduledRun.Encode(schedule, config, dueUs, nextUs, choose: new KeyRouter(broker).Choose);
+        return definition.SkipsIfUnfinished && Broker.Jobs.ListUnfinishedRuns(schedule).Length > 0
+            ? Encode(new SkipOccurrence(schedule.Name, schedule.Version, nextUs))
+            : (ScheduledRun.Encode(schedule, config, dueUs, nextUs, choose: new KeyRouter(Broker).Choose), topic);
     }
 
-    private Proposal Fail(StoredSchedule schedule, string problem)
+    private (Proposal, TopicDescription?) Fail(StoredSchedule schedule, string problem)
     {
         logger.LogWarning("SCHEDULE -> pausing {Name}: {Problem}", schedule.Name, problem);
         return Encode(schedule, ScheduleState.Failed, schedule.NextUs);

@@ -11,6 +11,10 @@ internal static class TimeZones
         .DistinctBy(pair => pair.Key, StringComparer.OrdinalIgnoreCase)
         .ToDictionary(StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>Whether two names, such as UTC and Etc/UTC, mean the same zone.</summary>
+    public static bool AreSame(string first, string second) =>
+        IdsByName.GetValueOrDefault(first, first) == IdsByName.GetValueOrDefault(second, second);
+
     /// <summary>Finds a zone by its IANA or Windows name, ignoring case.</summary>
     /// <exception cref="FormatException">There is no such zone.</exception>
     public static DateTimeZone Find(string name) => IdsByName.TryGetValue(name, out string? id)

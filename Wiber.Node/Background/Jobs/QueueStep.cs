@@ -1,6 +1,8 @@
 using Wiber.Client.Messages;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
@@ -72,6 +74,15 @@ internal abstract record QueueStep
 
         /// <summary>Where the first message is, unless the batch was rejected.</summary>
         public MessageOutcome Stored => Outcome?[0] ?? default;
+
+        /// <summary>Finishes the batch.</summary>
+        public WriteOperation ToWrite(WriteContext context)
+        {
+            EncodedBatch batch = AcknowledgesFor is { } poll
+                ? new EncodedBatch(AcknowledgingBatch.Encode(Batch.Body.Span, poll), LargestPayloadBytes)
+                : EncodedBatch.Seal(Batch, LargestPayloadBytes);
+            return new WriteOperation(context, WritePolicy.Generated, new WritePart(Topic, batch));
+        }
 
         /// <summary>Adds a message, or returns why it cannot be encoded.</summary>
         public MessageBatchProblem? Add(in MessageContent message)

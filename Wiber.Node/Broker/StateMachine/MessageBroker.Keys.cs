@@ -1,5 +1,3 @@
-using Wiber.Client.Messages;
-using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
@@ -55,33 +53,6 @@ internal sealed partial class MessageBroker
         }
 
         return isBlocked;
-    }
-
-    /// <summary>
-    /// Returns the deletions of the values that the keys of stored batches still have in other partitions than their newest message.
-    /// A tombstone there would not do: it would become the key's newest message. They are incomplete if a key is blocked.
-    /// </summary>
-    public List<DeleteMessage> PlanOutdated(IEnumerable<ApplyOutcome?> outcomes, out bool isComplete)
-    {
-        isComplete = true;
-        var deletions = new HashSet<DeleteMessage>();
-        foreach (ApplyOutcome? outcome in outcomes)
-        {
-            if (outcome is not { IsStored: true } || _state.Topics.Find(outcome.Topic) is not { Config.FollowsKeys: true } topic)
-            {
-                continue;
-            }
-
-            for (MessageBatchReader batch = outcome.OpenBatch(); batch.MoveNext();)
-            {
-                deletions.UnionWith(ListLatest(topic.Name, batch.Current.Key, out bool isBlocked).Skip(1)
-                    .Where(place => !place.IsTombstone)
-                    .Select(place => new DeleteMessage(topic.Number, place.Partition, place.Offset)));
-                isComplete &= !isBlocked;
-            }
-        }
-
-        return [.. deletions];
     }
 
     /// <summary>Lists the partitions that know a producer's sequence number.</summary>

@@ -40,10 +40,11 @@ internal sealed partial class MessageBroker
         FindOriginals(topic, partition, offset, count: 1) is [var found] && found.Offset == offset ? found : null;
 
     /// <summary>Like <see cref="FindOriginal"/>, for up to <paramref name="count"/> messages at or after an offset.</summary>
-    public IReadOnlyList<StoredMessage> FindOriginals(string topic, int partition, long offset, int count)
+    /// <remarks>With <paramref name="skipsTransactions"/>, it also finds the committed messages that an open transaction hides from readers.</remarks>
+    public IReadOnlyList<StoredMessage> FindOriginals(string topic, int partition, long offset, int count, bool skipsTransactions = false)
     {
         int bytesMax = count == 1 ? 1 : 1 << 20;
-        var read = new TopicRead { Topic = topic, Partition = partition, MessagesMax = count, BytesMax = bytesMax };
+        var read = new TopicRead { Topic = topic, Partition = partition, MessagesMax = count, BytesMax = bytesMax, SkipsTransactions = skipsTransactions };
         try
         {
             return Find(read, TopicCursor.At(partition, offset)).Messages;

@@ -9,6 +9,7 @@ using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Background.Retention;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -37,6 +38,7 @@ internal sealed class DeliveryServices
         var due = new JobSignal();
         Delays = new DelayedDelivery(env.Clocks.ReadCalendar, due.Set) { Late = new LateDelays(env.Disk) };
         Delayed = new DelayedWork(_broker, Delays.Tally);
+        Writes = new WriteContext(_broker, Delays, status);
         _broker.Jobs.OnRunAwaited = due.Set;
         Admission = new AdmissionControl(
             env.Tokens is not null, env.Settings, _broker, new ClusterLimits(env.Settings.Cluster.Limits, _broker), budget, env.Logger,
@@ -72,6 +74,8 @@ internal sealed class DeliveryServices
 
     public DelayedWork Delayed { get; }
 
+    public WriteContext Writes { get; }
+
     public GroupSessions Sessions { get; }
 
     public FailingWorkers FailingWorkers { get; }
@@ -79,7 +83,7 @@ internal sealed class DeliveryServices
     public void Export(IServiceCollection services, MetricRegistry metrics)
     {
         services.AddSingleton(Admission).AddSingleton(Admission.Quotas.Clients).AddSingleton(Sessions);
-        services.AddSingleton(Delays).AddSingleton(Delayed).AddSingleton(_follows);
+        services.AddSingleton(Delays).AddSingleton(Delayed).AddSingleton(Writes).AddSingleton(_follows);
         services.AddSingleton(FailingWorkers).AddSingleton(_progress).AddSingleton(_consumers).AddSingleton(_gapRisks).AddSingleton(_skips);
         metrics.Add(TransactionMetrics.Of(_broker, _transactions));
         metrics.Add(ScheduleMetrics.Of(_broker, Delays, _skips));

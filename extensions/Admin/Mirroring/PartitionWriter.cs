@@ -107,7 +107,7 @@ internal sealed class PartitionWriter(PartitionPair pair, CheckpointLog log, Mir
         try
         {
             return await pair.Context.Target.Client
-                .PublishBatchAsync(pair.Topic, pair.Partition, copies, Acks.Quorum, cancellationToken).ConfigureAwait(false);
+                .PublishCopiesAsync(pair.Topic, pair.Partition, copies, cancellationToken).ConfigureAwait(false);
         }
         catch (WiberApiException error) when (pair.Context.Target.IsKafka
             ? error.Code == "partly_stored" || error.InnerException is WiberApiException { Code: "partly_stored" }

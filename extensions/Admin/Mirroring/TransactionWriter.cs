@@ -156,7 +156,7 @@ internal sealed class TransactionWriter
             try
             {
                 _epoch = await _context.Calls.RunAsync(
-                    () => client.CommitTransactionAsync(Id, _epoch, body, cancellationToken),
+                    () => client.CommitTransactionAsync(Id, _epoch, body, areCopies: true, cancellationToken),
                     cancellationToken).ConfigureAwait(false);
                 return null;
             }

@@ -18,7 +18,7 @@ internal sealed class ApiProxy(GatewayContext gateway)
 
     private static readonly string[] PassedHeaders =
     [
-        "Accept", "Content-Encoding", "Last-Event-ID", WiberHeaders.Producer, WiberHeaders.Sequence, ReadBarrier.Header,
+        "Accept", "Content-Encoding", "Last-Event-ID", WiberHeaders.Producer, WiberHeaders.Sequence, WiberHeaders.WritePolicy, ReadBarrier.Header,
         ReadBarrier.StableHeader,
     ];
 

@@ -2,6 +2,7 @@ using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Background.Writes;
 
 namespace Wiber.Fuzz.Targets;
 

@@ -7,6 +7,7 @@ using Wiber.Fuzz.Engine;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Model;
 
 namespace Wiber.Fuzz.Targets;

@@ -4,6 +4,7 @@ using Wiber.Fuzz.Engine;
 using Wiber.Node.Api.Compatibility.Seeds;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Background.Writes;
 
 namespace Wiber.Fuzz.Targets;
 

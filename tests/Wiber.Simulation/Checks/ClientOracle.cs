@@ -8,6 +8,7 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks.Models;
+using Wiber.Simulation.Clients;
 
 namespace Wiber.Simulation.Checks;
 
@@ -40,10 +41,11 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
 
     /// <summary>
     /// A dead letter and its copy repeat the payload of their original, so their number is a hash of their id. A tombstone has no
-    /// payload, so its number is in the sender field.
+    /// payload, so its number is in the sender field. The ids of a <see cref="WriteClient"/> come with several payloads, so there the id counts.
     /// </summary>
     public static ulong NumberOf(in MessageView message) =>
-        message.Id.StartsWith("dead:"u8) ? BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(message.Id)) | (0xFFFFUL << 48)
+        Ascii.Equals(message.Recipient, WriteClient.Recipient) ? WriteClient.NumberOf(message)
+        : message.Id.StartsWith("dead:"u8) ? BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(message.Id)) | (0xFFFFUL << 48)
         : message.IsPayloadNull ? ulong.Parse(message.Sender, CultureInfo.InvariantCulture)
         : Ascii.Equals(message.Key, ScheduleModel.Name) ? ScheduleModel.NumberOf(ScheduleModel.ReadDueUs(message))
         : BinaryPrimitives.ReadUInt64LittleEndian(message.Payload);
@@ -204,7 +206,7 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
         }
 
         // A copy that was on its way when its topic was deleted may get into the next one of that name, at any time.
-        model.Messages.CheckOrder((number, topic) => _abandoned.Contains(number) || _sent[number] <= topic.Round);
+        model.Messages.CheckOrder((number, topic) => _abandoned.Contains(number) || WriteClient.IsOwn(number) || _sent[number] <= topic.Round);
     }
 
     private List<StoredMessage> ReadAll(string node, LogIndex previous, MessageBroker broker, string topic, int partition)
@@ -266,7 +268,7 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
     private void See(string node, ModelTopic topic, int partition, StoredMessage message)
     {
         ulong number = NumberOf(message.Open());
-        Check.That(_sent.ContainsKey(number), $"{node} gave message {number}, which nobody sent");
+        Check.That(_sent.ContainsKey(number) || WriteClient.IsOwn(number), $"{node} gave message {number}, which nobody sent");
         CheckPlace($"{node} gave", topic, partition, message.Offset, number);
         _seen.Add((topic.Number, partition, message.Offset));
     }

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using Wiber.Client;
 using Wiber.Client.Messages;
-using Wiber.Node.Api.Publishing;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Runs;

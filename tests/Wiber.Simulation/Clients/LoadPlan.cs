@@ -62,6 +62,9 @@ internal sealed class LoadPlan
     /// <summary>Whether this is the cluster of the <see cref="Faults.ClockDrill"/>, which is its only client.</summary>
     public bool SynchronizesClocks { get; init; }
 
+    /// <summary>Whether the clients are <see cref="WriteClient"/>s.</summary>
+    public bool AttacksWrites { get; init; }
+
     /// <summary>The number of topics of a queue that release 0.8.0 created without a policy; 0 if a declaration creates the queue.</summary>
     public int StoredQueueTopics { get; init; }
 
@@ -70,7 +73,7 @@ internal sealed class LoadPlan
 
     /// <summary>The newest cluster version that all nodes support at a time.</summary>
     public int VersionAt(long nowUs) =>
-        FillsDisks || SynchronizesClocks || nowUs >= _upgradeUs ? ClusterVersion.Newest : ClusterVersion.Baseline;
+        FillsDisks || SynchronizesClocks || AttacksWrites || nowUs >= _upgradeUs ? ClusterVersion.Newest : ClusterVersion.Baseline;
 
     private static int Interval(Random random, int min, int max) => random.Next(2) == 0 ? 0 : random.Next(min, max);
 }

@@ -3,6 +3,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Clock;

@@ -1,10 +1,11 @@
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Jobs;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Node.Replica;
 using Wiber.Simulation.Runs;
 
 namespace Wiber.Simulation.Cluster;
@@ -39,6 +40,27 @@ internal sealed class SimulatedSteps(World world, SimulatedNode node, string cli
         }
 
         Continue(true);
+    }
+
+    /// <summary>Runs the steps of a write, and calls <paramref name="onEnd"/> when it has its result or its rejection.</summary>
+    public void Run(WriteOperation write, Action onEnd)
+    {
+        // Each part passes admission by itself here.
+        IEnumerator<ProposalBatch> steps = write.Run(isAtomic: false).GetEnumerator();
+        void Continue()
+        {
+            bool hasNext = false;
+            if (node.TryServe(() => hasNext = steps.MoveNext()) && hasNext)
+            {
+                Submit(steps.Current, Continue, isOfWrite: true);
+            }
+            else
+            {
+                onEnd();
+            }
+        }
+
+        Continue();
     }
 
     private void Run(QueueStep step, Action<bool> onEnd)
@@ -95,10 +117,11 @@ internal sealed class SimulatedSteps(World world, SimulatedNode node, string cli
 
     private void Publish(QueueStep.Publish step, Action<bool> onEnd)
     {
-        EncodedBatch batch = EncodedBatch.Seal(step);
-        world.Oracle.SentOnBehalf(batch.Body);
-        Propose(batch.Proposal, outcome =>
+        WriteOperation write = step.ToWrite(node.Runtime.Delivery.Writes);
+        world.Oracle.SentOnBehalf(write.Parts[0].Batch.Body);
+        Run(write, () =>
         {
+            ApplyOutcome? outcome = write.Result?.Outcomes.ElementAtOrDefault(0);
             if (outcome is { IsStored: true })
             {
                 world.Tally.Add($"queue writes: {step.Kind}");
@@ -110,22 +133,35 @@ internal sealed class SimulatedSteps(World world, SimulatedNode node, string cli
         });
     }
 
-    private void Propose(BrokerCommand command, Action<ApplyOutcome?> onEnd) =>
-        Propose(Proposal.Of(EntryKind.Command, command.Encode()), onEnd);
-
-    private void Propose(Proposal proposal, Action<ApplyOutcome?> onEnd)
+    private void Propose(BrokerCommand command, Action<ApplyOutcome?> onEnd)
     {
-        var batch = new ProposalBatch(proposal);
+        var batch = ProposalBatch.Of(command);
+        Submit(batch, () => onEnd(batch.Results[0].Outcome));
+    }
+
+    private void Submit(ProposalBatch batch, Action onEnd, bool isOfWrite = false)
+    {
+        if (world.Mutant == Mutant.WriteCleanUpSkipped && isOfWrite && batch.Proposals is [{ Kind: EntryKind.Command }, ..])
+        {
+            batch.Submit(Skip, onEnd);
+            return;
+        }
+
         batch.Submit(group => node.Propose(group[0]), () => world.Events.After(
             world.Random.Next(world.Plan.ApplyDelayUsMax), () => node.Do(_life, () =>
         {
-            ApplyOutcome? outcome = batch.Results[0].Outcome;
-            if (outcome is not null)
+            foreach (ApplyOutcome outcome in batch.Results.Select(result => result.Outcome).OfType<ApplyOutcome>())
             {
                 world.Oracle.Told(client, outcome);
             }
 
-            onEnd(outcome);
+            onEnd();
         })));
+
+        static bool Skip(IReadOnlyList<PendingProposal> group)
+        {
+            group[0].End(new ProposalResult(ProposalStatus.Applied));
+            return true;
+        }
     }
 }

@@ -2,6 +2,7 @@ using Wiber.Client.Messages;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -148,7 +149,7 @@ internal sealed class AdmissionDrill(QuotaDrill drill)
             team,
             deletes ? "tombstone" : "value",
             deletes || team.Fits(OwnedResource.StoredBytes, 1),
-            () => _leader.Commit(AdmittedBatch.Admit(_leader.Admission, team.Caller, _leader.Broker.FindTopic(team.Name)!, batch).Proposal)))
+            () => _leader.Commit(AdmittedBatch.Admit(_leader.Admission, team.Caller, new WritePart(_leader.Broker.FindTopic(team.Name)!, batch)).Proposal)))
         {
             _ = deletes ? team.Keys.Remove(key) : team.Keys.Add(key);
         }

@@ -331,4 +331,10 @@ public enum Mutant
 
     /// <summary>Response memory goes to the first reader that asks.</summary>
     MemoryIgnoresOwners,
+
+    /// <summary>A new leader checks a write before it has applied the entries of its predecessors.</summary>
+    WriteBeforeTermApplied,
+
+    /// <summary>A write is acknowledged without its deletions.</summary>
+    WriteCleanUpSkipped,
 }

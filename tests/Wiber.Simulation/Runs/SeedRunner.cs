@@ -27,6 +27,8 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
 
     public bool IsQuotaDrill { get; init; }
 
+    public bool IsWriteDrill { get; init; }
+
     /// <summary>Seeds that ran to their end.</summary>
     public int Done { get; private set; }
 
@@ -59,6 +61,7 @@ internal sealed class SeedRunner(int firstSeed, int seeds, int ticks, int nodes,
                 IsClockDrill = IsClockDrill,
                 IsBootstrapDrill = IsBootstrapDrill,
                 IsQuotaDrill = IsQuotaDrill,
+                IsWriteDrill = IsWriteDrill,
             };
             Note(seed, SimulationRun.Run(options), progress);
         }

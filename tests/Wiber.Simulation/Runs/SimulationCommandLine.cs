@@ -19,6 +19,7 @@ internal sealed record SimulationCommandLine
           --clocks         run the clock drill instead of the other faults
           --bootstrap      run the bootstrap drill instead of the other faults
           --quotas         run the quota drill instead of a cluster
+          --writes         run clients that attack the rules about ids and keys, instead of the usual ones
           --seed N         run this seed only
           --trace          with --seed: print what happens
           --mutant NAME    put in a bug
@@ -47,6 +48,8 @@ internal sealed record SimulationCommandLine
 
     public bool IsQuotaDrill { get; private init; }
 
+    public bool IsWriteDrill { get; private init; }
+
     public bool IsTraced { get; private init; }
 
     public Mutant Mutant { get; private init; }
@@ -70,6 +73,7 @@ internal sealed record SimulationCommandLine
                 "--clocks" => commandLine with { IsClockDrill = true },
                 "--bootstrap" => commandLine with { IsBootstrapDrill = true },
                 "--quotas" => commandLine with { IsQuotaDrill = true },
+                "--writes" => commandLine with { IsWriteDrill = true },
                 "--trace" => commandLine with { IsTraced = true },
                 "--mutants" => commandLine with { AreMutantsAsked = true },
                 "--mutant" when Enum.TryParse(value, ignoreCase: true, out Mutant mutant) => commandLine with { Mutant = mutant },
@@ -88,7 +92,7 @@ internal sealed record SimulationCommandLine
             }
 
             bool isFlag = arguments[0] is "--trace" or "--keep-going" or "--mutants" or "--disasters"
-                or "--clocks" or "--bootstrap" or "--quotas";
+                or "--clocks" or "--bootstrap" or "--quotas" or "--writes";
             commandLine = next;
             arguments = arguments[(isFlag ? 1 : 2)..];
         }

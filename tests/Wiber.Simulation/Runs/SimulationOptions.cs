@@ -24,6 +24,9 @@ public sealed record SimulationOptions(int Seed, int Ticks, int Nodes = 0, Mutan
     /// <summary>Whether to run the bootstrap drill instead of the other faults. It ignores <see cref="Ticks"/>.</summary>
     public bool IsBootstrapDrill { get; init; }
 
+    /// <summary>Whether the clients are those that attack the rules about ids and keys. The faults are the usual ones.</summary>
+    public bool IsWriteDrill { get => field || Mutant is Mutant.WriteBeforeTermApplied or Mutant.WriteCleanUpSkipped; init; }
+
     /// <summary>Replaces the other faults with power cuts of all nodes, until this many have torn a write of a returning node.</summary>
     public int PowerCuts { get; init; }
 

@@ -56,6 +56,7 @@ public sealed partial class SimulationRun
     private readonly List<QueueWorker> _workers = [];
     private readonly List<TransactionalClient> _transactional = [];
     private readonly List<ConditionalWriter> _conditional = [];
+    private readonly List<WriteClient> _writers = [];
     private readonly DelayedProducer? _delayed;
     private readonly ScheduleClient? _scheduler;
     private readonly OwnerClient? _owner;
@@ -82,7 +83,8 @@ public sealed partial class SimulationRun
         };
         var load = new LoadPlan(random)
         {
-            FillsDisks = options.Seed % 10 == 9 && !options.IsClockDrill && !options.IsBootstrapDrill,
+            FillsDisks = options.Seed % 10 == 9 && !options.IsClockDrill && !options.IsBootstrapDrill && !options.IsWriteDrill,
+            AttacksWrites = options.IsWriteDrill,
             SynchronizesClocks = options.IsClockDrill,
 
             // A stored queue on one topic soon gets a policy, and one on two topics cannot get any.
@@ -111,7 +113,7 @@ public sealed partial class SimulationRun
         _electionTimeoutUs = raft.ElectionTimeoutTicksMin * World.TickUs;
         var retention = new RetentionLimits(
             random.Next(2) == 0 ? 0 : random.Next(1_000, 40_000), random.Next(4) > 0 ? 0 : random.Next(200, 20_000));
-        retention = load.FillsDisks || load.SynchronizesClocks ? new RetentionLimits(0, 0) : retention;
+        retention = load.FillsDisks || load.SynchronizesClocks || load.AttacksWrites ? new RetentionLimits(0, 0) : retention;
         _census = new CopyCensus(_nodes, _checker);
         var calls = new PeerCalls(_world, _network, _nodes);
         for (int number = 0; number < machines; number++)
@@ -137,6 +139,12 @@ public sealed partial class SimulationRun
 
         if (load.SynchronizesClocks)
         {
+            return;
+        }
+
+        if (load.AttacksWrites)
+        {
+            _writers.AddRange(Enumerable.Range(0, 5).Select(number => new WriteClient(_world, number, _nodes, _model)));
             return;
         }
 
@@ -277,6 +285,7 @@ public sealed partial class SimulationRun
             () => _clients.All(client => client.IsIdle)
                 && _producers.All(producer => producer.IsIdle)
                 && _delayed is not { IsIdle: false }
+                && _writers.All(writer => writer.IsIdle)
                 && !_model.Queue.HasDelayedJobs
                 && _scheduler is not { IsIdle: false }
                 && (members = FindMembersAtRest()) is not null,
@@ -290,7 +299,8 @@ public sealed partial class SimulationRun
 
         WaitFor(() => (members = FindMembersAtRest()) is not null && ReportsMargin(members), "the leader reports the margin");
         _isGuaranteed = true;
-        if (_bootstrap is not null)
+        _writers.ForEach(writer => writer.CheckPayloads(members![0]));
+        if (_bootstrap is not null || _options.IsWriteDrill)
         {
             CheckEqual(members!);
             return;
@@ -370,6 +380,7 @@ public sealed partial class SimulationRun
         _workers.ForEach(worker => worker.Step());
         _transactional.ForEach(client => client.Step());
         _conditional.ForEach(writer => writer.Step());
+        _writers.ForEach(writer => writer.Step());
         _delayed?.Step();
         _scheduler?.Step();
         _owner?.Step();

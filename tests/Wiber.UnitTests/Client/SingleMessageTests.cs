@@ -9,6 +9,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background;
 using Wiber.Node.Background.DiskSpace;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
@@ -31,16 +32,12 @@ public sealed class SingleMessageTests
 
     private readonly TestLog _log = new();
     private readonly MessageBroker _broker;
-    private readonly Publisher _publisher;
+    private readonly MessageRouter _router;
 
     public SingleMessageTests()
     {
         _broker = new MessageBroker(new MemoryBrokerStore(), _log);
-        var node = new NodeConfig { Id = "n1", Host = "127.0.0.1", Port = 9101, PeerPort = 10101 };
-        var cluster = new ClusterConfig("single", Path.GetFullPath(ClusterConfig.DefaultFileName), "data", new(), [node]);
-        var settings = new LiveSettings(cluster, node, () => cluster);
-        var admission = new AdmissionControl(needsTokens: false, settings, _broker, null!, new DiskBudget(), NullLogger.Instance);
-        _publisher = new Publisher(_broker, settings, admission, null!, null!, null!);
+        _router = new MessageRouter(_broker, () => default);
     }
 
     public static TheoryData<OutgoingMessage> Messages => new()
@@ -79,14 +76,11 @@ public sealed class SingleMessageTests
             TopicDescription topic = Topic(partitions: 5);
             var single = new MessageBatchWriter();
             Assert.True(SingleMessage.TryEncode("t", message, Identity with { Partition = partition }, single));
-            PlacedMessage placed = _publisher.Place(default, topic, single.Body.Span, hasPartition: partition is not null);
+            WritePart routed = _router.Route(topic, single.Body.Span, message.Payload.Length, hasPartition: partition is not null);
 
-            RoutedBatch batch = _publisher.Begin(topic, partition, (Identity.Producer, Identity.Sequence));
+            RoutedBatch batch = _router.Begin(topic, partition, (Identity.Producer, Identity.Sequence));
             MessageJsonReader.ReadDocument(PublishBody.Of(message).Bytes.Span, batch);
-            Assert.Equal((batch.Partitions[0], batch.Parts[0].BodyBytes), (placed.Partition, placed.Batch.Proposal.BodyBytes));
-            Assert.Equal(
-                batch.Parts[0].Body.ToArray(),
-                placed.Batch.Proposal.Record.Slice(LogRecordHeader.Bytes, placed.Batch.Proposal.BodyBytes).ToArray());
+            Assert.Equal(batch.Parts[0].Body.ToArray(), routed.Batch.Body.ToArray());
         }
     }
 
@@ -95,9 +89,9 @@ public sealed class SingleMessageTests
     {
         var batch = new MessageBatchWriter();
         Assert.True(SingleMessage.TryEncode("t", OutgoingMessage.Text("x") with { KeyBytes = new byte[] { 255 } }, Identity, batch));
-        Problem Refuse() => Assert.Throws<ProblemException>(() => _publisher.Place(default, Topic(1), batch.Body.Span, false)).Problem;
+        Problem Refuse() => Assert.Throws<ProblemException>(() => Node.Api.Publishing.PublishConnection.Validate(batch.Body.Span, Topic(1))).Problem;
 
-        _publisher.Place(default, Topic(1), batch.Body.Span, false);
+        Node.Api.Publishing.PublishConnection.Validate(batch.Body.Span, Topic(1));
 
         batch.Begin("t", 0, new RecordNumbers(1, 0, 0));
         batch.TryAdd(new MessageContent { Payload = "x" }, out _);

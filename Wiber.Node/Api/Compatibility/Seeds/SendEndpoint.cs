@@ -4,6 +4,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Publishing;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -16,7 +17,7 @@ namespace Wiber.Node.Api.Compatibility.Seeds;
 /// disk. A <c>msg_id</c> that is there already answers with the number and the times of the original.
 /// </summary>
 internal sealed class SendEndpoint(
-    MessageBroker broker, Leadership leadership, NodeLimits limits, Publisher publisher, StoreLatency latency)
+    MessageBroker broker, Leadership leadership, NodeLimits limits, TopicResolver topics, Publisher publisher, StoreLatency latency)
 {
     private const int BodyBytesMax = 1024 * 1024;
     private const string JsonContentType = "application/json";
@@ -39,15 +40,15 @@ internal sealed class SendEndpoint(
         await leadership.RequireAsync(request);
         string id = message.Id ?? Guid.NewGuid().ToString();
         long started = Stopwatch.GetTimestamp();
-        PublishResult result = await StoreAsync(Caller.Of(request), message, id);
-        if (result.Status == ProposalStatus.OutcomeUnknown)
+        WriteResult result = await StoreAsync(Caller.Of(request), message, id);
+        if (result.Append.Status == ProposalStatus.OutcomeUnknown)
         {
             await SeedsAnswer.OutcomeUnknownAsync(context, id);
             return;
         }
 
-        ApplyOutcome outcome = PublishProblems.RequireApplied(leadership, result, request)[0];
-        PublishProblems.RequireStored([outcome]);
+        PublishProblems.RequireStored(leadership, result, request);
+        ApplyOutcome outcome = result.Outcomes[0];
         latency.Add(started);
         MessageOutcome place = outcome[0];
         long seq = SeedsTopic.Seq(place.Offset);
@@ -62,9 +63,9 @@ internal sealed class SendEndpoint(
         await JsonAnswer.WriteAsync(context.Response, sent, SeedsJsonContext.Default.SeedsSent);
     }
 
-    private async Task<PublishResult> StoreAsync(Caller caller, SeedMessage message, string id)
+    private async Task<WriteResult> StoreAsync(Caller caller, SeedMessage message, string id)
     {
-        TopicDescription topic = await publisher.FindTopicAsync(SeedsTopic.Name, caller, partitions: 1);
+        TopicDescription topic = await topics.FindAsync(SeedsTopic.Name, caller, partitions: 1);
         var content = new MessageContent
         {
             Id = id,
@@ -74,7 +75,7 @@ internal sealed class SendEndpoint(
             ContentType = message.IsJson ? JsonContentType : null,
             Payload = message.Payload.Span,
         };
-        return await publisher.StoreAsync(caller, topic, content, SeedsTopic.Partition);
+        return await publisher.WriteAsync(caller, WritePolicy.DsMessaging, topic, content, SeedsTopic.Partition);
     }
 
     /// <summary>The times of the message; of a duplicate, those of the original, if that is still there.</summary>

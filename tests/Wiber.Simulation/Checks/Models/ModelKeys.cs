@@ -59,6 +59,18 @@ internal sealed class ModelKeys(ModelPartition partition)
     /// <summary>The offset of a key's last committed, stable message as of an entry, even if it was removed; -1 if there is none.</summary>
     public long FindLatestAt(string key, LogIndex index) => FindLatestBefore(partition.StableAt(index)).GetValueOrDefault(key, -1);
 
+    /// <summary>The offset of a key's value, even if it is not stable yet; null if its last message is a tombstone or is removed.</summary>
+    public long? FindValue(string key)
+    {
+        int last = _messages.Count - 1;
+        while (last >= 0 && (_messages[last].Key != key || partition.IsAborted(last)))
+        {
+            last--;
+        }
+
+        return last < partition.FirstOffset || partition.IsHole(last) || _messages[last].IsTombstone ? null : last;
+    }
+
     /// <summary>Whether the message at an offset replaced the expected one, or a key without a value.</summary>
     public bool Follows(long offset, long expectedOffset)
     {

@@ -4,6 +4,7 @@ using Wiber.Client.Security;
 using Wiber.Node;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
@@ -27,6 +28,23 @@ public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
         FindCallersInApi(method => method.DeclaringType.Name == nameof(ReplicaLoop) && method.Parameters.Any(parameter =>
             parameter.ParameterType.FullName.Contains(nameof(Proposal), StringComparison.Ordinal)
             || parameter.ParameterType.Name == nameof(MembershipChange))));
+
+    /// <summary>A second way into the log would need one of these.</summary>
+    [Theory]
+    [InlineData(nameof(AdmittedBatch), nameof(AdmittedBatch.Admit), "Publisher")]
+    [InlineData(nameof(WriteOperation), nameof(WriteOperation.Check), "Publisher WriteOperation")]
+    [InlineData(nameof(KeyRules), nameof(KeyRules.PlanDeletions), "WriteOperation")]
+    [InlineData(nameof(DelayedIdRules), nameof(DelayedIdRules.FindConflicts), "WriteOperation")]
+    [InlineData(nameof(Originals), nameof(Originals.PayloadDiffers), "DelayedIdRules WriteResult")]
+    public void Every_write_is_a_write_operation(string type, string name, string callers) =>
+        Assert.Equal(callers, string.Join(' ', FindCallers("Wiber.Node", method => method.DeclaringType.Name == type && method.Name == name)));
+
+    /// <summary>Background work needs no admission, so it could propose a batch directly. These classes pass theirs to a write operation.</summary>
+    [Fact]
+    public void Only_these_background_classes_encode_messages() => Assert.Equal(
+        ["DeliveryRound", "DueSchedules", "QueueStep", "RoutedBatch"],
+        FindCallers("Wiber.Node.Background", method => (method.DeclaringType.Name, method.Name)
+            is (nameof(MessageBatchWriter), nameof(MessageBatchWriter.Begin)) or ("ScheduledRun", "Encode")));
 
     [Fact]
     public void Only_these_classes_act_without_a_token() => Assert.Equal(
@@ -86,13 +104,15 @@ public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
         Assert.Equal(code, problem?.Code);
     }
 
-    private static string[] FindCallersInApi(Func<MethodReference, bool> isCallee)
+    private static string[] FindCallersInApi(Func<MethodReference, bool> isCallee) => FindCallers("Wiber.Node.Api", isCallee);
+
+    private static string[] FindCallers(string layer, Func<MethodReference, bool> isCallee)
     {
         using var module = ModuleDefinition.ReadModule(typeof(ReplicaLoop).Assembly.Location);
         return
         [
             .. module.Types
-                .Where(type => type.Namespace.StartsWith("Wiber.Node.Api", StringComparison.Ordinal) && FindCalls(type).Any(isCallee))
+                .Where(type => type.Namespace.StartsWith(layer, StringComparison.Ordinal) && FindCalls(type).Any(isCallee))
                 .Select(type => type.Name)
                 .Order(StringComparer.Ordinal),
         ];

@@ -7,6 +7,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Raft;
 

@@ -181,7 +181,7 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
             waiting = await _client.PublishAsync("half", OutgoingMessage.Text("x") with { Delay = Soon });
             var round = new DeliveryRound(node.Broker, new DelaySchedule(node.Broker));
             round.Add(new DuePlace(waiting.Offset!.Value, Due: default, Target: 0));
-            await node.SubmitAsync(new ProposalBatch([.. round.Parts.Select(part => part.ToProposal())]));
+            await node.SubmitAsync(new ProposalBatch([.. round.Parts.Select(part => part.Seal().Batch.Proposal)]));
             Assert.Single(await ReadAsync("half", 1));
             Assert.True(IsThere(waiting));
         }

@@ -1,8 +1,8 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Mirroring;
 using Wiber.Node.Background;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Transactions;
@@ -173,12 +173,60 @@ public sealed class FollowedKeyTests(SingleNode node) : IClassFixture<SingleNode
     }
 
     [Fact]
+    public async Task A_manual_run_is_rejected_while_a_transaction_hides_an_older_value()
+    {
+        await WriteForeignAsync(Older, Newest);
+        await _client.CreateScheduleAsync(_topic, "0 0 29 2 *", _topic, Value);
+        ProducerEpoch producer = await OpenTransactionAsync(Older, "key");
+
+        using HttpResponseMessage response = await node.Http.PostAsync(new Uri($"/v1/schedules/{_topic}/run", UriKind.Relative), null);
+        await AbortAsync(producer);
+
+        Assert.Contains("not_ready", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Equal($"{Older}: foreign, {Newest}: foreign", await ListCurrentAsync());
+    }
+
+    [Fact]
+    public async Task A_due_schedule_deletes_the_older_values_before_its_run()
+    {
+        await WriteForeignAsync(Older, Newest);
+        WriteContext context = node.Get<WriteContext>();
+        Node.Broker.Model.TopicDescription topic = node.Broker.FindTopic(_topic)!;
+        RoutedBatch batch = context.Router.Begin(topic);
+        Assert.True(batch.TryAdd(Value.ToContent(), out _));
+
+        // The leader fails after the append.
+        foreach (ProposalBatch step in new WriteOperation(context, WritePolicy.DueSchedule, topic, batch).Run())
+        {
+            await node.SubmitAsync(step);
+            if (step.Proposals[0].Kind == EntryKind.Messages)
+            {
+                break;
+            }
+        }
+
+        Assert.Equal($"{Newest}: new", await ListCurrentAsync());
+    }
+
+    [Fact]
+    public async Task A_duplicate_is_compared_with_an_original_that_an_open_transaction_hides()
+    {
+        ProducerEpoch producer = await OpenTransactionAsync(Hashed, "other");
+        PublishAnswer first = await _client.PublishAsync(_topic, Value with { Id = "x" });
+
+        PublishAnswer second = await _client.PublishAsync(_topic, Value with { Id = "x" });
+        await AbortAsync(producer);
+
+        Assert.Equal((true, first.Timestamp), (second.Duplicate, second.Timestamp));
+    }
+
+    [Fact]
     public async Task A_transaction_cannot_leave_a_value_in_another_partition()
     {
         await WriteForeignAsync(Newest);
         TransactionEpoch epoch = await _client.InitTransactionsAsync(_topic, null, default);
         Task CommitAsync(int partition) =>
-            _client.CommitTransactionAsync(_topic, epoch, WiberClient.EncodeFrame(_topic, partition, [Value], 256), default);
+            _client.CommitTransactionAsync(_topic, epoch, WiberClient.EncodeFrame(_topic, partition, [Value], 256), areCopies: false, default);
 
         Assert.Equal("invalid_message", (await Assert.ThrowsAsync<WiberApiException>(() => CommitAsync(Older))).Code);
         await CommitAsync(Newest);
@@ -191,7 +239,7 @@ public sealed class FollowedKeyTests(SingleNode node) : IClassFixture<SingleNode
     {
         await WriteForeignAsync(Older, Newest);
         async Task DeleteAsync() => await _client.CommitTransactionAsync(
-            _topic, await _client.InitTransactionsAsync(_topic, null, default), WiberClient.EncodeFrame(_topic, Newest, [Tombstone], 256), default);
+            _topic, await _client.InitTransactionsAsync(_topic, null, default), WiberClient.EncodeFrame(_topic, Newest, [Tombstone], 256), areCopies: false, default);
 
         WiberApiException rejection = await Assert.ThrowsAsync<WiberApiException>(DeleteAsync);
         await _client.PublishAsync(_topic, Value);
@@ -227,11 +275,11 @@ public sealed class FollowedKeyTests(SingleNode node) : IClassFixture<SingleNode
     /// <summary>Writes the key like a mirror or a Kafka producer, which keep their choice, and returns the last offset.</summary>
     private async Task<long> WriteForeignAsync(params int[] partitions)
     {
-        OutgoingMessage copy = OutgoingMessage.Text("foreign") with { Key = "key", HeaderList = [new(MirrorCopy.OffsetHeader, "0")] };
+        OutgoingMessage copy = OutgoingMessage.Text("foreign") with { Key = "key" };
         long offset = 0;
         foreach (int partition in partitions)
         {
-            offset = (await _client.PublishBatchAsync(_topic, partition, [copy])).BaseOffset!.Value;
+            offset = (await _client.PublishCopiesAsync(_topic, partition, [copy], default)).BaseOffset!.Value;
         }
 
         return offset;

@@ -1,6 +1,6 @@
 using System.Text;
 using Wiber.Client.Messages;
-using Wiber.Node.Api.Publishing;
+using Wiber.Node.Background.Writes;
 
 namespace Wiber.UnitTests.Api.Publishing;
 

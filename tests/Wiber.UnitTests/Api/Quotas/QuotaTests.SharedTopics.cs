@@ -82,6 +82,7 @@ public sealed partial class QuotaTests
             shop.Name,
             await shop.Client.InitTransactionsAsync(shop.Name, null, default),
             WiberClient.EncodeFrame(Topic, 0, [reply], 4_096),
+            areCopies: false,
             default);
 
         FetchAnswer page = await shop.Admin.FetchAsync(Topic, FetchStart.Earliest, filter: new MessageFilter { Key = shop.Name });

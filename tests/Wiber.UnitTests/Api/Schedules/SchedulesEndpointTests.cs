@@ -75,6 +75,10 @@ public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<Tw
         Assert.Equal(1, (await _admin.GetTopicAsync("twice")).MessageCount);
         Assert.Equal(created.NextRun, (await _admin.CreateScheduleAsync("twice", Rarely, "twice", "a")).NextRun);
         await FailsAsync(WiberErrorCodes.ScheduleExists, _admin.CreateScheduleAsync("twice", Rarely, "twice", "b"));
+        await _admin.CreateScheduleAsync("twice", Rarely, "twice", "a", new() { TimeZone = "Etc/UTC" });
+        WiberApiException zone = await Assert.ThrowsAsync<WiberApiException>(
+            () => _admin.CreateScheduleAsync("twice", Rarely, "twice", "a", new() { TimeZone = "Asia/Tokyo" }));
+        Assert.Contains("time zone UTC, not Asia/Tokyo", zone.Message, StringComparison.Ordinal);
         await _admin.PauseScheduleAsync("twice");
         Assert.True((await _admin.CreateScheduleAsync("twice", Rarely, "twice", "b", new() { Replace = true })).Paused);
         await _admin.RemoveScheduleAsync("twice");

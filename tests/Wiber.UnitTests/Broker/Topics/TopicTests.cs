@@ -44,7 +44,7 @@ public sealed class TopicTests
             Apply(_log.AppendBatch("t", partition, producerId: 7, sequence: 1, new TestMessage(text)));
 
         static string CodeOf(params ApplyOutcome[] outcomes) =>
-            Assert.Throws<ProblemException>(() => PublishProblems.RequireStored(outcomes)).Problem.Code;
+            PublishProblems.FindRejection(outcomes)!.Code;
     }
 
     [Fact]
@@ -121,7 +121,7 @@ public sealed class TopicTests
         Assert.Equal(WiberErrorCodes.TooLarge, CodeOf(rejected, rejected));
 
         static string CodeOf(params ApplyOutcome[] outcomes) =>
-            Assert.Throws<ProblemException>(() => PublishProblems.RequireStored(outcomes)).Problem.Code;
+            PublishProblems.FindRejection(outcomes)!.Code;
     }
 
     [Fact]

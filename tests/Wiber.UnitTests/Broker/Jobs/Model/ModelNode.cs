@@ -5,6 +5,7 @@ using Wiber.Client.Configuration;
 using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background.ClockSync;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
@@ -105,7 +106,7 @@ internal sealed class ModelNode : IClockSource, IDisposable
             Headers = job.Headers.Length == 0 ? null : job.Headers.ToDictionary(each => each.Name, each => each.FindText()),
         });
         MessageJsonReader.ReadDocument(JsonSerializer.SerializeToUtf8Bytes(request, RequestJson), batch);
-        return Apply(Log.Append(batch.Seal(0).Proposal));
+        return Apply(Log.Append(batch.Seal(Broker.FindTopic(ModelWorld.Topic)!)[0].Batch.Proposal));
     }
 
     /// <summary>Removes all messages of a topic, with the entries that the route proposes.</summary>

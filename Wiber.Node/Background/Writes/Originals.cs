@@ -1,11 +1,13 @@
 using System.Text;
 using Wiber.Client.Messages;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
+using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 
-namespace Wiber.Node.Broker.StateMachine;
+namespace Wiber.Node.Background.Writes;
 
 /// <summary>
 /// Compares the duplicates of a request with their originals. Originals with nearby offsets share one read, because a read for
@@ -22,14 +24,14 @@ internal sealed class Originals(MessageBroker broker)
     private readonly Dictionary<(string Topic, int Partition, long Offset), (long TimeUs, string Id)> _stored = [];
     private readonly Dictionary<(string Topic, int Partition, long Offset), DateTimeOffset> _dueTimes = [];
     private readonly HashSet<(int Part, int Position)> _superseded = [];
-    private Dictionary<(int Part, int Position), string?>? _different;
+    private readonly HashSet<(int Part, int Position)> _different = [];
 
     /// <summary>Reads the originals of the messages that were not stored.</summary>
     public static Originals Of(MessageBroker broker, IReadOnlyList<ApplyOutcome> outcomes)
     {
         var originals = new Originals(broker);
         originals.Load(outcomes.Index()
-            .Where(part => part.Item.StoredCount < part.Item.Count)
+            .Where(part => part.Item.IsStored && part.Item.StoredCount < part.Item.Count)
             .SelectMany(part => ListDuplicates(part.Item, part.Index)));
         return originals;
     }
@@ -50,13 +52,10 @@ internal sealed class Originals(MessageBroker broker)
         _dueTimes.TryGetValue((outcome.Topic, message.Partition, message.Offset), out DateTimeOffset due) ? due : null;
 
     /// <summary>Whether the original of a message has another payload, or is another child.</summary>
-    public bool PayloadDiffers(int part, int position) => _different?.ContainsKey((part, position)) == true;
+    public bool PayloadDiffers(int part, int position) => _different.Contains((part, position));
 
     /// <summary>Whether the key of a duplicate in a compacted topic has a later message than its original.</summary>
     public bool IsSuperseded(int part, int position) => _superseded.Contains((part, position));
-
-    /// <summary>The id of a message whose payload differs, or null.</summary>
-    public string? FindConflictingId(int part, int position) => _different?.GetValueOrDefault((part, position));
 
     /// <summary>Reads the originals that the state machine did not find, because they or their duplicates are delayed.</summary>
     public void LoadDelayed(string topic, MessageBatchReader batch, int part, string?[] ids, (int Partition, long Offset)?[] positions) =>
@@ -125,7 +124,7 @@ internal sealed class Originals(MessageBroker broker)
         && original.Checksum != PayloadChecksum.OfBytes(duplicate.Payload, duplicate.Payload is null)
         && original.Checksum != PayloadChecksum.OfContent(duplicate.Payload, duplicate.Payload is null);
 
-    private void NoteDifferent(Duplicate duplicate) => (_different ??= [])[duplicate.InRequest] = duplicate.Id;
+    private void NoteDifferent(Duplicate duplicate) => _different.Add(duplicate.InRequest);
 
     private void Load(string topic, int partition, ILookup<long, Duplicate> byOffset)
     {
@@ -140,7 +139,7 @@ internal sealed class Originals(MessageBroker broker)
 
             long through = offsets[next];
             int count = (int)Math.Min(offsets[last] - through + 1, BrokerLimits.ReadMessagesMax);
-            foreach (StoredMessage original in broker.FindOriginals(topic, partition, through, count))
+            foreach (StoredMessage original in broker.FindOriginals(topic, partition, through, count, skipsTransactions: true))
             {
                 _stored[(topic, partition, original.Offset)] =
                     (original.TimestampUs, MessageId.ToString(original.Open(), original.Entry.Index, original.Position));

@@ -5,7 +5,7 @@ using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 
-namespace Wiber.Node.Api.Jobs;
+namespace Wiber.Node.Background.Writes;
 
 /// <summary>The parent of a request's jobs, which derives their ids.</summary>
 /// <param name="Broker">The leader's state.</param>

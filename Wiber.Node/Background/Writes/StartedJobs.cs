@@ -1,12 +1,10 @@
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
-using Problem = Wiber.Node.Api.Problems.Problem;
 
-namespace Wiber.Node.Api.Jobs;
+namespace Wiber.Node.Background.Writes;
 
 /// <summary>
 /// Verifies a start against the applied state before it is reported. The queue is checked before the proposal, so its deletion can
@@ -14,21 +12,9 @@ namespace Wiber.Node.Api.Jobs;
 /// </summary>
 internal static class StartedJobs
 {
-    /// <summary>Returns the error for a stored batch whose jobs the queue does not know, or null.</summary>
-    public static Problem? FindLoss(MessageBroker broker, string queue, ApplyOutcome outcome, bool areChildren = false)
-    {
-        // Before cluster version 8, a delayed job reaches its queue only when it is due.
-        if (outcome.Topic == PlannedDelivery.WaitingTopic || FindFirstOwn(outcome, areChildren) is not { } message)
-        {
-            return null;
-        }
-
-        return IsKnown(broker, queue, outcome.Topic, message) ? null : new Problem(
-            StatusCodes.Status409Conflict,
-            WiberErrorCodes.QueueDeleted,
-            $"queue \"{queue}\" was deleted during the start; the message is stored in topic \"{outcome.Topic}\", but no queue will run "
-            + "it unless it is declared with the existing messages. Start the job again, with a new id if it has one");
-    }
+    /// <summary>Whether a stored batch has jobs that the queue does not know.</summary>
+    public static bool IsLost(MessageBroker broker, string queue, ApplyOutcome outcome) =>
+        FindFirstOwn(outcome) is { } message && !IsKnown(broker, queue, outcome.Topic, message);
 
     /// <summary>
     /// Whether a job is a duplicate of a message that the queue will not run, such as a deleted queue's job. A cancelled job is
@@ -36,7 +22,6 @@ internal static class StartedJobs
     /// </summary>
     public static bool IsNotQueued(MessageBroker broker, string queue, ApplyOutcome outcome, int position) =>
         outcome[position] is { Duplicate: true } message
-        && outcome.Topic != PlannedDelivery.WaitingTopic
         && !RunLink.IsIn(outcome.OpenBatch())
         && !broker.RepeatsCancelledJob(outcome, message)
         && !IsKnown(broker, queue, outcome.Topic, message);
@@ -49,8 +34,9 @@ internal static class StartedJobs
         && status != JobStatus.Unknown;
 
     /// <summary>A duplicate of an id or of a child refers to an earlier start. Any other duplicate is a retry of this one.</summary>
-    private static MessageOutcome? FindFirstOwn(ApplyOutcome outcome, bool areChildren)
+    private static MessageOutcome? FindFirstOwn(ApplyOutcome outcome)
     {
+        bool areChildren = RunLink.IsIn(outcome.OpenBatch());
         for (MessageBatchReader batch = outcome.OpenBatch(); batch.MoveNext();)
         {
             if (!outcome[batch.Position].Duplicate || (!areChildren && batch.Current.Id.IsEmpty))

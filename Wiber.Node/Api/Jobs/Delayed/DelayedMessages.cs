@@ -6,17 +6,17 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Background.Delays;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
-using Wiber.Node.Replica;
 using GroupDescription = Wiber.Client.Api.Groups.GroupDescription;
 using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
-namespace Wiber.Node.Api.Jobs.Legacy;
+namespace Wiber.Node.Api.Jobs.Delayed;
 
 /// <summary>
 /// Counts, moves and deletes the messages that wait in <see cref="PlannedDelivery.WaitingTopic"/> for a queue's
@@ -76,7 +76,7 @@ internal sealed class DelayedMessages(
     {
         MessageHeader[] headers = pending.Open().Headers.ToArray();
         PlannedDelivery planned = PlannedDelivery.Find(headers, out int senderHeaders)!;
-        RoutedBatch batch = publisher.Begin(topic, planned.Partition, identity: null, holdsJobs: true);
+        RoutedBatch batch = publisher.Context.Router.Begin(topic, planned.Partition, holdsJobs: true);
         if (!batch.TryAddDelayed(
             StoredContent.With(pending.Open(), id, headers.AsSpan(0, senderHeaders)), id, planned.Time, out _))
         {
@@ -84,47 +84,9 @@ internal sealed class DelayedMessages(
         }
 
         // As in a delivery, the message was admitted when it was sent.
-        PublishResult result = await publisher.StoreAsync(Caller.Cluster, topic, batch, ProposalAcks.Quorum);
-        return PublishProblems.RequireApplied(leadership, result, request)[0] is { IsStored: true } outcome
+        WriteResult result = await publisher.WriteAsync(Caller.Cluster, new WriteOperation(publisher.Context, WritePolicy.Jobs, topic, batch));
+        return PublishProblems.RequireApplied(leadership, result.Append, request)[0] is { IsStored: true } outcome
             && (!outcome[0].Duplicate || (broker.FindMessageById(topic.Name, id) is { } stored && IsDueAt(stored, planned.Time)));
-    }
-
-    /// <summary>Keeps new delayed messages from being delivered before <see cref="DeleteConflictsAsync"/> has compared them.</summary>
-    public IDisposable DeferNew() => delays.Defer(work.End.Offset);
-
-    /// <summary>
-    /// Deletes the new delayed messages whose original, waiting or delivered, has another payload. Returns the positions of the
-    /// delivered originals.
-    /// </summary>
-    /// <exception cref="ProblemException">The deletion was not confirmed.</exception>
-    public async Task<(int, long)?[]> DeleteConflictsAsync(
-        HttpContext context, string topic, ApplyOutcome stored, string[] ids, int part, Originals originals)
-    {
-        Dictionary<string, long> first = work.FindMessages(topic, ids.ToHashSet(), firstSent: true).ToDictionary();
-        (int, long)? FindEarlier(string id, int position) =>
-            first.TryGetValue(id, out long offset) && offset < stored[position].Offset ? (0, offset) : null;
-        originals.LoadDelayed(stored.Topic, stored.OpenBatch(), part, ids, [.. ids.Select(FindEarlier)]);
-
-        // The topic comes second, because an original can be delivered in between.
-        (int, long)?[] taken = [.. ids.Select(id => broker.FindTakenId(topic, id))];
-        originals.LoadDelayed(topic, stored.OpenBatch(), part, ids, taken);
-        int[] conflicts = [.. Enumerable.Range(0, ids.Length).Where(position => originals.PayloadDiffers(part, position))];
-        try
-        {
-            foreach (int[] chunk in conflicts.Chunk(AdoptionsInFlightMax))
-            {
-                IEnumerable<StoredMessage> messages =
-                    chunk.Select(position => broker.FindMessage(stored.Topic, 0, stored[position].Offset)).OfType<StoredMessage>();
-                await DeleteAsync(context, () => Task.FromResult(messages), Caller.Cluster);
-            }
-
-            return taken;
-        }
-        catch (ProblemException)
-        {
-            // The deletion's own status would claim that the request stored nothing.
-            throw new ProblemException(PublishProblems.OutcomeUnknown());
-        }
     }
 
     /// <summary>Deletes and returns the messages that <paramref name="find"/> returns. No message is delivered in between.</summary>

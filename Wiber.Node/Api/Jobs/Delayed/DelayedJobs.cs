@@ -10,7 +10,7 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Problem = Wiber.Node.Api.Problems.Problem;
 
-namespace Wiber.Node.Api.Jobs.Legacy;
+namespace Wiber.Node.Api.Jobs.Delayed;
 
 /// <summary>
 /// Presents <see cref="DelayedMessages"/> as postponed jobs, for one request. Such a job has a new position when it is due, which its id

@@ -1,0 +1,85 @@
+using Wiber.Client;
+using Wiber.Client.Messages;
+using Wiber.Node.Broker;
+using Wiber.Node.Broker.Model;
+using Wiber.Node.Broker.StateMachine;
+using Wiber.Node.Clock;
+using Wiber.Node.Raft;
+
+namespace Wiber.Node.Background.Writes;
+
+/// <summary>Assigns the messages of a request to partitions. Thread-safe.</summary>
+internal sealed class MessageRouter(MessageBroker broker, Func<CalendarTime> calendar)
+{
+    private uint _nextKeyless;
+
+    /// <summary>Returns an empty batch, into which a protocol decodes a request.</summary>
+    /// <param name="topic">The topic.</param>
+    /// <param name="partition">A partition that the topic has, or null to choose by key.</param>
+    /// <param name="identity">The producer and the sequence number of the request, or null.</param>
+    /// <param name="holdsJobs">Whether the messages are jobs of the topic's queue.</param>
+    /// <param name="parent">The parent of those jobs, or null.</param>
+    public RoutedBatch Begin(
+        TopicDescription topic, int? partition = null, (ulong ProducerId, ulong Sequence)? identity = null, bool holdsJobs = false,
+        JobParent? parent = null) =>
+        new(topic.Name, CreateRoute(topic, partition, identity?.Sequence), identity, topic.Config.MessageBytesMax)
+        {
+            Calendar = calendar,
+            Parent = parent,
+            DelaysInPlace = holdsJobs,
+        };
+
+    /// <summary>Copies a valid batch of one message into a log record, and adds its partition unless the client chose that.</summary>
+    public WritePart Route(TopicDescription topic, ReadOnlySpan<byte> batch, int payloadBytes, bool hasPartition)
+    {
+        int bodyBytes = batch.Length + (hasPartition ? 0 : PartitionChoice.AddedBytes);
+        byte[] record = LogEntry.AllocateRecord(bodyBytes);
+        Span<byte> body = record.AsSpan(LogRecordHeader.Bytes, bodyBytes);
+        if (hasPartition)
+        {
+            batch.CopyTo(body);
+        }
+        else
+        {
+            Invariant.Require(MessageBatchReader.TryOpen(batch, out MessageBatchReader reader, out _) && reader.MoveNext());
+            PartitionRoute route = CreateRoute(topic, partition: null, reader.ProducerId == 0 ? null : reader.Sequence);
+            MessageView message = reader.Current;
+            int partition = route.Of(message.Has(MessageFields.Key) ? message.Key : default(MessageField));
+            PartitionChoice.Write(batch, body, partition, route.Partitions);
+        }
+
+        return new WritePart(topic, new EncodedBatch(new Proposal(EntryKind.Messages, record, bodyBytes, Crc32C.Compute(body)), payloadBytes));
+    }
+
+    private static Func<MessageField, int> Follow(TopicDescription topic, KeyRouter keys) => key => keys.Choose(topic.Name, topic.Config, key);
+
+    private PartitionRoute CreateRoute(TopicDescription topic, int? partition, ulong? sequence)
+    {
+        // A retry must go to the partition of its first attempt.
+        ulong turn = sequence ?? Interlocked.Increment(ref _nextKeyless);
+        int partitions = topic.Partitions.Count;
+        return new PartitionRoute(partitions, partition, (int)(turn % (ulong)partitions))
+        {
+            KeyHash = topic.Config.KeyHash,
+            Follow = topic.Config.FollowsKeys ? Follow(topic, new KeyRouter(broker)) : null,
+        };
+    }
+}
+
+/// <summary>Decides the partition of each message of a request.</summary>
+/// <param name="Partitions">The topic's partition count.</param>
+/// <param name="Chosen">The partition that the client chose for all messages, or null.</param>
+/// <param name="Keyless">The partition of the messages without a key.</param>
+internal readonly record struct PartitionRoute(int Partitions, int? Chosen, int Keyless)
+{
+    /// <summary>The partition count on which this node's choice depends, or 0 if the client chose.</summary>
+    public int ChosenOutOf => Chosen is null ? Partitions : 0;
+
+    public KeyHashKind KeyHash { get; init; }
+
+    /// <summary>Replaces the hash in a topic that follows keys.</summary>
+    public Func<MessageField, int>? Follow { get; init; }
+
+    public int Of(in MessageField key) =>
+        Chosen ?? (key.IsPresent ? Follow?.Invoke(key) ?? KeyPartition.Of(key, Partitions, KeyHash) : Keyless);
+}
