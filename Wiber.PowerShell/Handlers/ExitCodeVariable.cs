@@ -104,7 +104,8 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
     {
         PSVariableIntrinsics variables = EngineInternals.CurrentSession.PSVariable;
         LanguagePrimitives.TryConvertTo(variables.GetValue("ErrorActionPreference"), out ActionPreference preference);
-        return LanguagePrimitives.IsTrue(variables.GetValue(ProgramErrors)) && preference != ActionPreference.Stop && !CallSite.IsRunningStatusTested();
+        return LanguagePrimitives.IsTrue(variables.GetValue(ProgramErrors)) && preference != ActionPreference.Stop
+            && EngineInternals.CurrentProgram is { } program && !CallSite.IsStatusTested(program);
     }
 
     private void OnException(object? sender, FirstChanceExceptionEventArgs thrown)

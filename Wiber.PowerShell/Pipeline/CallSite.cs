@@ -14,10 +14,12 @@ internal static class CallSite
 
     private static readonly ConditionalWeakTable<IScriptExtent, CommandAst[]> Calls = [];
 
+    private static IEnumerable<CommandAst> RunningCalls =>
+        Runspace.DefaultRunspace.Debugger.GetCallStack().Take(1).SelectMany(frame => Calls.GetValue(frame.Position, ParseCalls));
+
     /// <summary>Returns the calls of a command in the statement that the calling thread's script is running.</summary>
     public static IEnumerable<CommandAst> FindRunningCalls(string name) =>
-        Runspace.DefaultRunspace.Debugger.GetCallStack().Take(1).SelectMany(frame => Calls.GetValue(frame.Position, ParseCalls))
-            .Where(call => call.GetCommandName()?.Equals(name, StringComparison.OrdinalIgnoreCase) != false);
+        RunningCalls.Where(call => call.GetCommandName()?.Equals(name, StringComparison.OrdinalIgnoreCase) != false);
 
     /// <summary>Returns the command that a call names with a constant, or null.</summary>
     public static CommandInfo? FindCommand(CommandAst call, PSCmdlet cmdlet)
@@ -53,12 +55,14 @@ internal static class CallSite
     public static bool IsStatusTested(InvocationInfo invocation) =>
         EngineInternals.PositionOf(invocation) is { } call && FindPipeline(call) is { } pipeline && IsStatusTested(pipeline);
 
-    /// <summary>Like <see cref="IsStatusTested(InvocationInfo)"/>, for the statement that the calling thread's script is running.</summary>
-    public static bool IsRunningStatusTested() => Runspace.DefaultRunspace.Debugger.GetCallStack().FirstOrDefault()?.Position is { } running
-        && Parser.ParseInput(running.StartScriptPosition.GetFullScript() ?? "", out _, out _)
-            .Find(ast => ast is StatementAst && (ast.Extent.StartOffset, ast.Extent.EndOffset) == (running.StartOffset, running.EndOffset), true)
-            is { } statement
-        && IsStatusTested(statement);
+    /// <summary>Like <see cref="IsStatusTested(InvocationInfo)"/>, for a program that the calling thread's script is running.</summary>
+    public static bool IsStatusTested(string program)
+    {
+        string name = Path.GetFileNameWithoutExtension(program);
+        CommandAst[] calls =
+            [.. RunningCalls.Where(call => Path.GetFileNameWithoutExtension(call.GetCommandName())?.Equals(name, StringComparison.OrdinalIgnoreCase) != false)];
+        return calls.Length > 0 && calls.All(call => IsStatusTested(call.Parent));
+    }
 
     private static bool IsStatusTested(Ast node) => node.Parent switch
     {

@@ -62,6 +62,9 @@ internal static class EngineInternals
     /// <summary>The command that the calling thread's runspace is running, or null.</summary>
     public static object? CurrentCommand => Read(Runspace.DefaultRunspace, Context, CurrentProcessor, Command);
 
+    /// <summary>The file name of <see cref="CurrentCommand"/> if it is a native program, or else null.</summary>
+    public static string? CurrentProgram => Read(Runspace.DefaultRunspace, Context, CurrentProcessor) is { } each && IsProgram(each) ? $"{each}" : null;
+
     /// <summary>The current scope of the calling thread's runspace. Its SessionStateProxy rejects calls while a script runs.</summary>
     public static SessionState CurrentSession => (SessionState)Read(Runspace.DefaultRunspace, Context, State)!;
 

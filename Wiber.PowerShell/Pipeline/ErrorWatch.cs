@@ -30,7 +30,7 @@ internal sealed class ErrorWatch : IDisposable
         _variables = cmdlet.SessionState.PSVariable;
         _errorVariable = (PSVariable)_globals["Error"]!;
         _errors = _errorVariable.Value as ErrorList ?? new ErrorList((ICollection)_errorVariable.Value);
-        _errors.Clearing += NoteFirstError;
+        _errors.Removing += NoteFirstError;
         _globals["Error"] = new PSVariable("Error", _errors, ScopedItemOptions.Constant);
 
         // PowerShell does not record an error whose exception is that of the newest entry, unless the entry is a PSObject.
@@ -70,7 +70,7 @@ internal sealed class ErrorWatch : IDisposable
     public void Dispose()
     {
         AppDomain.CurrentDomain.FirstChanceException -= ExcludeRethrown;
-        _errors.Clearing -= NoteFirstError;
+        _errors.Removing -= NoteFirstError;
         _errors.Remove(_start);
         _globals["Error"] = _errorVariable;
         if (_errorVariable.Value is ArrayList original and not ErrorList)
@@ -122,20 +122,25 @@ internal sealed class ErrorWatch : IDisposable
         {
             _errors.RemoveAt(1);
         }
-
-        // Many caught errors would otherwise push a written one out of the list.
-        NoteFirstError();
     }
 
-    /// <summary>Replaces <c>$Error</c>, so that <c>$Error.Clear()</c> hides no failure.</summary>
+    /// <summary>Replaces <c>$Error</c>, so that neither the script nor many caught errors remove a failure unseen.</summary>
     private sealed class ErrorList(ICollection errors) : ArrayList(errors)
     {
-        public event Action? Clearing;
+        public event Action? Removing;
 
         public override void Clear()
         {
-            Clearing?.Invoke();
+            Removing?.Invoke();
             base.Clear();
+        }
+
+        public override void RemoveAt(int index) => RemoveRange(index, 1);
+
+        public override void RemoveRange(int index, int count)
+        {
+            Removing?.Invoke();
+            base.RemoveRange(index, count);
         }
     }
 }

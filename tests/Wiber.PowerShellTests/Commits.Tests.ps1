@@ -220,6 +220,7 @@ Describe 'A consumer' {
 
     It 'commits nothing after <_>' -ForEach @(
         { Get-Item TestDrive:/missing 2>$null; $Error.Clear() }
+        { Get-Item TestDrive:/missing -ErrorAction SilentlyContinue; $Error.Remove($Error[0]) }
         { & $program[0] $program[1] 'exit 1'; $Error.Clear() }
         { $ErrorActionPreference = 'Ignore'; & $program[0] $program[1] 'exit 1' }
     ) {
