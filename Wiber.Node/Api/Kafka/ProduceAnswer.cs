@@ -188,7 +188,7 @@ internal sealed class ProduceAnswer(
             List<EncodedBatch> encoded =
                 BatchEncoder.Encode(topic, data.Index, transaction.Mark(batch, numbers), batch, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
             var write = new WriteOperation(publisher.Context, WritePolicy.Verbatim, [.. encoded.Select(each => new WritePart(topic, each))]);
-            PendingBatch[] batches = publisher.Admit(caller, write, static (admitted, _) => new PendingBatch(admitted) { ContinuesInline = true });
+            PendingBatch[] batches = Array.ConvertAll(publisher.Admit(caller, write), admitted => new PendingBatch(admitted) { ContinuesInline = true });
             return new ProducedPart(data.Index, batches, KafkaError.None, null)
             {
                 Write = write,

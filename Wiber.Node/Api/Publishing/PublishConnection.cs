@@ -208,7 +208,7 @@ internal sealed class PublishConnection(
                 RequestedAcks = (ProposalAcks?)request.Header.Acks,
                 Queue = request.Header.IsJob ? topic.Name : null,
             };
-            AdmittedBatch batch = publisher.Admit(caller, write, static (admitted, _) => admitted)[0];
+            AdmittedBatch batch = publisher.Admit(caller, write)[0];
             var use = new PipelinedUse(kind, NodeActivities.StartPublish(kind, request.Topic, request.Header.Trace), held);
             return new PipelinedMessage(this, request.Header.Number, write, batch, use);
         }

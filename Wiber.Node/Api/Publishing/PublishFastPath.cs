@@ -51,13 +51,13 @@ internal sealed class PublishFastPath(
             return false;
         }
 
-        if (TryAdmit(post, topic, connection, held) is not { } proposals)
+        if (TryAdmit(post, topic, connection, held) is not { } proposal)
         {
             held.Dispose();
             return false;
         }
 
-        proposer.ProposeEach(proposals);
+        proposer.ProposeEach([proposal]);
         return true;
     }
 
@@ -67,7 +67,8 @@ internal sealed class PublishFastPath(
         WriteResult result = write.Complete(AppendResult.Of(appended));
         if (result.Outcomes is [{ StoredCount: 1 }])
         {
-            Respond(connection, StatusCodes.Status200OK, JsonAnswer.ContentType, json => PublishResponse.WriteOne(json, result, default), arrived);
+            void Write(Utf8JsonWriter json) => PublishResponse.WriteOne(json, result.Describe(default), result.FindId(default));
+            Respond(connection, StatusCodes.Status200OK, JsonAnswer.ContentType, Write, arrived);
         }
         else if (result.Append.Status == ProposalStatus.OutcomeUnknown)
         {
@@ -81,8 +82,8 @@ internal sealed class PublishFastPath(
         }
     }
 
-    /// <summary>Returns null unless the body is one valid message without a delay or a conflict.</summary>
-    private FastPathProposal[]? TryAdmit(in PlainPost post, TopicDescription topic, FastPathConnection connection, LimitUse held)
+    /// <summary>Returns null unless the body is one valid message that needs neither a delay nor a lookup.</summary>
+    private FastPathProposal? TryAdmit(in PlainPost post, TopicDescription topic, FastPathConnection connection, LimitUse held)
     {
         try
         {
@@ -94,7 +95,7 @@ internal sealed class PublishFastPath(
 
             // The fast path reads no token, so its caller is anonymous.
             var write = new WriteOperation(publisher.Context, WritePolicy.WholeBatch, topic, batch);
-            return publisher.Admit(default, write, (admitted, admittedWrite) => new FastPathProposal(this, connection, admittedWrite, admitted, held));
+            return write.MayReadLog ? null : new(this, connection, write, publisher.Admit(default, write)[0], held);
         }
         catch (ProblemException)
         {

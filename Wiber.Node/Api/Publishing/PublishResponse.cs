@@ -23,25 +23,20 @@ internal static class PublishResponse
         HttpResponse response, WriteResult result, IReadOnlyList<MessagePart> places, ResponseShape shape, bool keepsFirst, string? overlaps = null)
     {
         var conflicts = new IdConflicts();
-        foreach (MessagePart place in places)
+        var messages = new (MessageResult Result, string Id)[places.Count];
+        for (int i = 0; i < messages.Length; i++)
         {
-            MessageResult message = result.Describe(place);
+            (MessageResult message, string id) = messages[i] = (result.Describe(places[i]), result.FindId(places[i]));
             if (message.IsNotQueued || (message.PayloadDiffers && !keepsFirst))
             {
-                conflicts.Add(result.FindId(place), message.IsNotQueued);
+                conflicts.Add(id, message.IsNotQueued);
             }
         }
 
-        PublishProblems.RequireNoConflict(conflicts, json =>
+        PublishProblems.RequireNoConflict(conflicts, json => Array.ForEach(messages, each => WriteOne(json, each.Result, each.Id)));
+        return WriteAllAsync(response, shape, messages, (json, each) =>
         {
-            foreach (MessagePart place in places)
-            {
-                WriteOne(json, result, place);
-            }
-        });
-        return WriteAllAsync(response, shape, places, (json, place) =>
-        {
-            WriteFields(json, result, place);
+            WriteFields(json, each.Result, each.Id);
             if (overlaps is not null)
             {
                 json.WriteString("overlaps"u8, overlaps);
@@ -49,10 +44,10 @@ internal static class PublishResponse
         });
     }
 
-    public static void WriteOne(Utf8JsonWriter json, WriteResult result, MessagePart place)
+    public static void WriteOne(Utf8JsonWriter json, in MessageResult message, string id)
     {
         json.WriteStartObject();
-        WriteFields(json, result, place);
+        WriteFields(json, message, id);
         json.WriteEndObject();
     }
 
@@ -78,11 +73,8 @@ internal static class PublishResponse
     private static string ContentTypeOf(ResponseShape shape) =>
         shape == ResponseShape.Lines ? RequestContentType.Lines : JsonAnswer.ContentType;
 
-    private static Task WriteAllAsync(
-        HttpResponse response,
-        ResponseShape shape,
-        IReadOnlyList<MessagePart> places,
-        Action<Utf8JsonWriter, MessagePart> write) => JsonAnswer.WriteAsync(
+    private static Task WriteAllAsync<T>(HttpResponse response, ResponseShape shape, IReadOnlyList<T> messages, Action<Utf8JsonWriter, T> write) =>
+        JsonAnswer.WriteAsync(
             response,
             (json, body) =>
             {
@@ -91,10 +83,10 @@ internal static class PublishResponse
                     json.WriteStartArray();
                 }
 
-                foreach (MessagePart place in places)
+                foreach (T message in messages)
                 {
                     json.WriteStartObject();
-                    write(json, place);
+                    write(json, message);
                     json.WriteEndObject();
                     if (shape == ResponseShape.Lines)
                     {
@@ -111,13 +103,12 @@ internal static class PublishResponse
             },
             ContentTypeOf(shape));
 
-    private static void WriteFields(Utf8JsonWriter json, WriteResult result, MessagePart place)
+    private static void WriteFields(Utf8JsonWriter json, in MessageResult message, string id)
     {
-        MessageResult message = result.Describe(place);
         json.WriteString("topic"u8, message.Topic);
         json.WriteNumber("partition"u8, message.Partition);
         json.WriteNumber("offset"u8, message.Offset);
-        json.WriteString("id"u8, result.FindId(place));
+        json.WriteString("id"u8, id);
         json.WriteBoolean("duplicate"u8, message.IsDuplicate);
         JsonText.WriteTime(json, "timestamp"u8, message.TimestampUs);
         WriteIfSet(json, "cancelled"u8, message.IsCancelled);

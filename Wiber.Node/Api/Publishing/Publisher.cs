@@ -49,8 +49,14 @@ internal sealed class Publisher(WriteContext context, AdmissionControl admission
             await topics.CreateWaitingTopicAsync(caller);
         }
 
-        PendingBatch[] batches = Admit(caller, write, (batch, checkedWrite) =>
-            new PendingBatch(batch, checkedWrite.Acks) { ContinuesInline = continuesInline && !checkedWrite.NeedsCleanUp });
+        AdmittedBatch[] admitted = Admit(caller, write);
+        bool isInline = continuesInline && !write.NeedsCleanUp;
+        var batches = new PendingBatch[admitted.Length];
+        for (int part = 0; part < batches.Length; part++)
+        {
+            batches[part] = new PendingBatch(admitted[part], write.Acks) { ContinuesInline = isInline };
+        }
+
         using (write.DeferDelivery())
         {
             return await CompleteAsync(write, await proposer.ProposeAsync(batches));
@@ -58,22 +64,28 @@ internal sealed class Publisher(WriteContext context, AdmissionControl admission
     }
 
     /// <summary>Checks a write, and admits its parts.</summary>
-    /// <param name="caller">The sender.</param>
-    /// <param name="write">The write.</param>
-    /// <param name="create">Creates the proposal of a part.</param>
     /// <exception cref="ProblemException">The write is rejected.</exception>
-    public T[] Admit<T>(in Caller caller, WriteOperation write, Func<AdmittedBatch, WriteOperation, T> create)
+    public AdmittedBatch[] Admit(in Caller caller, WriteOperation write)
     {
         if (write.Check() is { } rejection)
         {
+            // A rejection can describe the topic's messages, so only a caller that may write them gets it.
+            foreach (WritePart part in write.Parts)
+            {
+                if (admission.CheckBatch(caller, admission.FindDestination(part), part.Batch) is { } problem)
+                {
+                    throw new ProblemException(problem);
+                }
+            }
+
             throw new ProblemException(PublishProblems.Of(rejection));
         }
 
         WritePart[] parts = write.Parts;
-        var batches = new T[parts.Length];
+        var batches = new AdmittedBatch[parts.Length];
         for (int part = 0; part < parts.Length; part++)
         {
-            batches[part] = create(AdmittedBatch.Admit(admission, caller, parts[part]), write);
+            batches[part] = AdmittedBatch.Admit(admission, caller, parts[part]);
         }
 
         return batches;

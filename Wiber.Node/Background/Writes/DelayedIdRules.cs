@@ -24,16 +24,19 @@ internal sealed class DelayedIdRules(MessageBroker broker, DelayedWork delayed)
         $"the ID \"{TerminalText.Escape(id)}\" belongs to a delayed message with another payload, so nothing was stored; "
         + "use a new ID, or cancel the delayed message");
 
+    /// <summary>Whether a part has ids, and delayed messages can wait for its topic. The ids in a shared topic get their namespace later.</summary>
+    public bool MayConflict(in WritePart part) => !part.IsDelayed && broker.FindBounds(WaitingTopic, 0) is not null
+        && !SharedTopicNames.Contains(part.Topic.Name) && part.Batch.HasIds() && delayed.MayHaveMessages(part.Topic.Name);
+
     /// <summary>Lists the messages of a part whose ids belong to delayed messages with other payloads.</summary>
     public (int Position, DelayedId Original)[] FindConflicts(in WritePart part)
     {
-        // The ids in a shared topic get their namespace only at admission.
-        string topic = part.Topic.Name;
-        if (broker.FindBounds(WaitingTopic, 0) is null || SharedTopicNames.Contains(topic) || !part.Batch.HasIds() || !delayed.MayHaveMessages(topic))
+        if (!MayConflict(part))
         {
             return [];
         }
 
+        string topic = part.Topic.Name;
         string?[] ids = new string?[part.Batch.Open().Count];
         for (MessageBatchReader batch = part.Batch.Open(); batch.MoveNext();)
         {

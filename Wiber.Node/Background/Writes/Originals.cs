@@ -54,6 +54,8 @@ internal sealed class Originals(MessageBroker broker)
     /// <summary>Whether the original of a message has another payload, or is another child.</summary>
     public bool PayloadDiffers(int part, int position) => _different.Contains((part, position));
 
+    public void NoteDifferent(MessagePart message) => _different.Add((message.Part, message.Position));
+
     /// <summary>Whether the key of a duplicate in a compacted topic has a later message than its original.</summary>
     public bool IsSuperseded(int part, int position) => _superseded.Contains((part, position));
 
@@ -103,7 +105,7 @@ internal sealed class Originals(MessageBroker broker)
             Load(partition.Key.Topic, partition.Key.Partition, partition.ToLookup(each => each.Offset));
             foreach (Duplicate duplicate in partition.Where(DiffersFromRemoved))
             {
-                NoteDifferent(duplicate);
+                _different.Add(duplicate.InRequest);
             }
 
             if (broker.FindConfig(partition.Key.Topic)?.Compaction is not null)
@@ -123,8 +125,6 @@ internal sealed class Originals(MessageBroker broker)
         && (original.Partition, original.Offset) == (duplicate.Partition, duplicate.Offset)
         && original.Checksum != PayloadChecksum.OfBytes(duplicate.Payload, duplicate.Payload is null)
         && original.Checksum != PayloadChecksum.OfContent(duplicate.Payload, duplicate.Payload is null);
-
-    private void NoteDifferent(Duplicate duplicate) => _different.Add(duplicate.InRequest);
 
     private void Load(string topic, int partition, ILookup<long, Duplicate> byOffset)
     {
@@ -170,7 +170,7 @@ internal sealed class Originals(MessageBroker broker)
                 || (duplicate.Headers is { } headers && headers != (originalHeaders ??= DescribeHeaders(original)))
                 || (duplicate.Type is { } type && JobTypeNames.Read(original)?.IsSameAs(type) == false))
             {
-                NoteDifferent(duplicate);
+                _different.Add(duplicate.InRequest);
                 continue;
             }
 
@@ -182,7 +182,7 @@ internal sealed class Originals(MessageBroker broker)
             normalized ??= JsonEquivalence.Normalize(original.Payload.ToArray()) ?? "";
             if (normalized != JsonEquivalence.Normalize(duplicate.Payload))
             {
-                NoteDifferent(duplicate);
+                _different.Add(duplicate.InRequest);
             }
         }
     }

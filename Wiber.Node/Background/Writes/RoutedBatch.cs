@@ -60,6 +60,9 @@ internal sealed class RoutedBatch(
     /// <summary>The position of each message, in the order of the request.</summary>
     public IReadOnlyList<MessagePart> Places => _places;
 
+    /// <summary>The messages that <see cref="TryDelay"/> has delayed.</summary>
+    public List<MessagePart> Conflicts => field ??= [];
+
     /// <summary>An empty batch that routes the same messages to the same partitions.</summary>
     public RoutedBatch CreateEmpty(JobParent? parent) =>
         new(topic, route, identity, payloadBytesMax) { Calendar = Calendar, DelaysInPlace = DelaysInPlace, Parent = parent };
@@ -108,6 +111,7 @@ internal sealed class RoutedBatch(
             }
         }
 
+        copy.Conflicts.AddRange(delays.Keys.Select(place => moved[place]));
         for (int i = 0; i < _places.Count; i++)
         {
             MessagePart place = moved[_places[i] with { DeliverAt = null }];

@@ -61,6 +61,9 @@ internal sealed class WriteOperation
     /// <summary>Whether <see cref="PlanCleanUp"/> reads the log, which the applying thread must not do.</summary>
     public bool NeedsCleanUp => HasDelayedPart || (CleansUpKeys && Array.Exists(_parts, static part => part.Topic.Config.FollowsKeys));
 
+    /// <summary>Whether <see cref="Check"/> or the clean-up may have to read old messages.</summary>
+    public bool MayReadLog => NeedsCleanUp || Array.Exists(_parts, part => _context.DelayedIds.MayConflict(part));
+
     private bool CleansUpKeys => _policy.FollowsKeys && !_policy.IsTransactional;
 
     /// <summary>Runs a write that needs no admission. Each yielded batch is a step, whose results the next step reads.</summary>
@@ -138,6 +141,8 @@ internal sealed class WriteOperation
 
             if (_parts[part].IsDelayed)
             {
+                // These stay conflicts even if their originals have been cancelled since the check.
+                Routed!.Conflicts.ForEach(_result.Originals.NoteDifferent);
                 _context.DelayedIds.PlanDeletions(_parts[part].Topic.Name, _result, part, deletions);
             }
             else if (CleansUpKeys)
@@ -215,7 +220,7 @@ internal sealed class WriteOperation
         Dictionary<MessagePart, DelayedId>? conflicts = null;
         for (int part = 0; part < _parts.Length && _policy.DelayedIds != DelayedIdRule.Ignore; part++)
         {
-            foreach ((int position, DelayedId original) in _parts[part].IsDelayed ? [] : _context.DelayedIds.FindConflicts(_parts[part]))
+            foreach ((int position, DelayedId original) in _context.DelayedIds.FindConflicts(_parts[part]))
             {
                 (conflicts ??= [])[new MessagePart(part, position)] = original;
             }

@@ -20,7 +20,7 @@ internal sealed record WritePolicy
     /// <summary>The ds_messaging API, which cannot report a conflict.</summary>
     public static readonly WritePolicy DsMessaging = Default with { DelayedIds = DelayedIdRule.Ignore };
 
-    /// <summary>Delayed deliveries, manual runs of schedules, dead letters and job records. No sender could correct their partition or id.</summary>
+    /// <summary>Delayed deliveries, manual runs of schedules, dead letters, their copies and job records. No sender could correct them.</summary>
     public static readonly WritePolicy Generated = Default with { DelayedIds = DelayedIdRule.Ignore, ChecksPartition = false };
 
     /// <summary>A schedule's occurrence. Its entry also advances the schedule, so a new leader would not repeat its clean-up.</summary>

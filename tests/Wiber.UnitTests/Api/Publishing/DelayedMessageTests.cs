@@ -3,6 +3,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Delays;
+using Wiber.Node.Background.Writes;
 using Wiber.Node.Raft;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
@@ -189,6 +190,28 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
         await WaitUntilGoneAsync(waiting);
 
         Assert.Single(await ReadAsync("half", 1));
+    }
+
+    [Fact]
+    public async Task A_conflict_is_not_delivered_later_if_its_original_is_cancelled_during_the_write()
+    {
+        PublishAnswer original = await _client.PublishAsync("raced", OutgoingMessage.Text("first") with { Id = "x", Delay = TimeSpan.FromHours(1) });
+        WriteContext context = node.Get<WriteContext>();
+        Node.Broker.Model.TopicDescription topic = node.Broker.FindTopic("raced")!;
+        RoutedBatch batch = context.Router.Begin(topic);
+        Assert.True(batch.TryAdd(new() { Id = "x", Payload = "second" }, out _));
+        var cancel = new Node.Broker.Commands.DeleteMessage(node.Broker.FindTopic(original.Topic)!.Number, 0, original.Offset!.Value);
+
+        var write = new WriteOperation(context, WritePolicy.Default, topic, batch);
+        foreach (ProposalBatch step in write.Run())
+        {
+            await node.SubmitAsync(ProposalBatch.Of(cancel));
+            await node.SubmitAsync(step);
+        }
+
+        MessageResult result = write.Result!.Describe(write.Routed!.Places[0]);
+        Assert.True(result.PayloadDiffers);
+        Assert.Null(node.Broker.FindMessage(result.Topic, result.Partition, result.Offset));
     }
 
     [Fact]
