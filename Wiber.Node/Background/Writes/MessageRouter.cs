@@ -1,6 +1,5 @@
 using Wiber.Client;
 using Wiber.Client.Messages;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;

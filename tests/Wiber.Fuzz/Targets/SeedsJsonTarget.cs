@@ -3,7 +3,6 @@ using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
 using Wiber.Node.Api.Compatibility.Seeds;
 using Wiber.Node.Api.Problems;
-using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background.Writes;
 
 namespace Wiber.Fuzz.Targets;

@@ -4,7 +4,6 @@ using System.Security.Cryptography;
 using Wiber.Client.Messages;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Background.Writes;
-using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;

@@ -1,14 +1,9 @@
 using System.Text;
-using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Api;
-using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
-using Wiber.Node.Background;
-using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;

@@ -1,6 +1,5 @@
 using System.Text;
 using Wiber.Client.Messages;
-using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Model;

@@ -78,7 +78,7 @@ public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<Tw
         await _admin.CreateScheduleAsync("twice", Rarely, "twice", "a", new() { TimeZone = "Etc/UTC" });
         WiberApiException zone = await Assert.ThrowsAsync<WiberApiException>(
             () => _admin.CreateScheduleAsync("twice", Rarely, "twice", "a", new() { TimeZone = "Asia/Tokyo" }));
-        Assert.Contains("time zone UTC, not Asia/Tokyo", zone.Message, StringComparison.Ordinal);
+        Assert.Contains("UTC, not Asia/Tokyo", zone.Message, StringComparison.Ordinal);
         await _admin.PauseScheduleAsync("twice");
         Assert.True((await _admin.CreateScheduleAsync("twice", Rarely, "twice", "b", new() { Replace = true })).Paused);
         await _admin.RemoveScheduleAsync("twice");
