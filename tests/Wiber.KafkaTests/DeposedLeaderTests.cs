@@ -62,6 +62,19 @@ public sealed class DeposedLeaderTests(KafkaNodes nodes) : IClassFixture<KafkaNo
     }
 
     [Fact]
+    public async Task A_leader_without_a_majority_lists_all_brokers()
+    {
+        NodeConfig leader = nodes.Cluster.Address(await nodes.Cluster.WaitForLeaderAsync());
+
+        await nodes.Cluster.Client.IsolateAsync(leader.ClientUri);
+        ILookup<string, object?> response = await new RawRequest("DescribeCluster", 0).SendAsync(leader);
+        await nodes.Cluster.Client.HealAsync(leader.ClientUri);
+        await nodes.Cluster.WaitForAllToFollowAsync();
+
+        Assert.Equal(nodes.Cluster.NodeIds.Count(), response["BrokerId"].Count());
+    }
+
+    [Fact]
     public async Task A_static_member_keeps_the_id_that_it_got_in_an_unfinished_rebalance()
     {
         string leader = await nodes.Cluster.WaitForLeaderAsync();

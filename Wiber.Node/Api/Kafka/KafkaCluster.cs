@@ -42,15 +42,24 @@ internal sealed class KafkaCluster(
 
     /// <summary>
     /// The brokers that clients should use. As in Kafka, unreachable ones are left out: some clients send requests to a random broker
-    /// and fail with it. A node without a leader cannot tell which side has failed, and lists all.
+    /// and fail with it. A node without a leader or a majority cannot tell which side has failed, and lists all.
     /// </summary>
+    /// <remarks>
+    /// A running broker must not be left out: librdkafka drops its requests to that broker, and a consumer that loses its first
+    /// metadata request does not join until the next periodic refresh.
+    /// </remarks>
     public IReadOnlyList<KafkaAddress> Brokers
     {
         get
         {
             KafkaAddress? leader = FindLeader();
             IReadOnlyList<int> inSync = InSync;
-            return [.. Nodes.Where(each => leader is null || each == leader || inSync.Contains(each.NodeId))];
+            if (leader is null || eviction.IsInMinority())
+            {
+                return Nodes;
+            }
+
+            return [.. Nodes.Where(each => each == leader || inSync.Contains(each.NodeId))];
         }
     }
 

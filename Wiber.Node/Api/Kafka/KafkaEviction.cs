@@ -77,9 +77,12 @@ internal sealed class KafkaEviction(
     /// <summary>Returns the nodes that clients should use instead of this one; none if they should stay.</summary>
     public async ValueTask<KafkaAddress[]> FindReferralAsync() => stall.IsStalled || IsIsolated() ? await CheckAsync() : [];
 
-    /// <summary>A referral disconnects no client, so a node that cannot learn of a leader need not wait until it stalls.</summary>
-    private bool IsIsolated() => loop.Status is { Leader: null, Membership.Voters: { Count: > 0 } voters }
+    /// <summary>Whether this node and the voters that it reaches are too few to form a majority.</summary>
+    public bool IsInMinority() => loop.Status.Membership.Voters is { Count: > 0 } voters
         && voters.Count(id => id == self || network.IsConnected(id)) < Quorum.Size(voters.Count);
+
+    /// <summary>A referral disconnects no client, so a node that cannot learn of a leader need not wait until it stalls.</summary>
+    private bool IsIsolated() => loop.Status.Leader is null && IsInMinority();
 
     /// <summary>All connections share one check per interval.</summary>
     private Task<KafkaAddress[]> CheckAsync()
