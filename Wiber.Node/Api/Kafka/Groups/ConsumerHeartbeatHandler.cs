@@ -107,11 +107,14 @@ internal sealed class ConsumerHeartbeatHandler(
             HeartbeatIntervalMs = Math.Clamp(assignment.Member.SessionTimeoutMs / HeartbeatsPerSessionMin, 1, IntervalMs),
         };
         bool isFullRequest = request is { RebalanceTimeoutMs: >= 0, TopicPartitions: not null };
-        if (response.MemberEpoch > 0
-            && (isFullRequest || assignment.Member.IsReconciling || response.MemberEpoch != request.MemberEpoch))
+        bool isNewEpoch = response.MemberEpoch != request.MemberEpoch;
+        if (response.MemberEpoch > 0 && (isFullRequest || assignment.Member.IsReconciling || isNewEpoch))
         {
-            ILookup<int, int> topics = assignment.Partitions.ToLookup(each => each.Topic, each => each.Partition);
-            call.Memory.ReserveResponse(topics.Count, assignment.Partitions.Count * sizeof(int));
+            // Another entry may already have revoked a partition of the new epoch. A client releases only what it was sent, so the
+            // revocation waits for the next heartbeat.
+            IReadOnlyList<TopicPartition> partitions = isNewEpoch ? assignment.Kafka.Announced : assignment.Partitions;
+            ILookup<int, int> topics = partitions.ToLookup(each => each.Topic, each => each.Partition);
+            call.Memory.ReserveResponse(topics.Count, partitions.Count * sizeof(int));
             response.Assignment = new()
             {
                 TopicPartitions =

@@ -49,6 +49,22 @@ public sealed class ConsumerProtocolTests(KafkaConformance kafka) : IClassFixtur
     }
 
     [Fact]
+    public async Task A_member_sees_partitions_that_are_revoked_before_its_response_is_written()
+    {
+        (WireConsumer a, WireConsumer b) = await ShareAsync();
+        await b.CloseAsync();
+        var c = new WireConsumer(kafka, _group, "c");
+        await a.BeatAroundAsync(() => c.JoinAsync());
+
+        // Clients acknowledge only a change, so the member would never release partitions that it was not sent.
+        Assert.Equal("0,1,2,3", a.Assigned);
+        await a.BeatAsync();
+        await a.AcknowledgeAsync();
+        await c.BeatAsync();
+        Assert.Equal(("0,1", "2,3"), (a.Assigned, c.Assigned));
+    }
+
+    [Fact]
     public async Task A_stale_epoch_is_fenced_unless_only_the_response_was_lost()
     {
         (WireConsumer a, _) = await ShareAsync();

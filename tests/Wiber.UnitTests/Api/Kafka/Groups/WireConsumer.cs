@@ -1,4 +1,14 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Node;
+using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Faults;
+using Wiber.Node.Api.Kafka;
+using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Limits;
+using Wiber.Node.Api.Security;
+using Wiber.Node.Broker.Groups;
+using Wiber.UnitTests.Api.OpenApi;
 using Request = Wiber.Node.Api.Kafka.Protocol.ConsumerGroupHeartbeatRequest;
 
 namespace Wiber.UnitTests.Api.Kafka.Groups;
@@ -28,16 +38,35 @@ internal sealed class WireConsumer(KafkaConformance kafka, string group, string 
 
     public async Task<KafkaError> BeatAsync(Action<Request>? change = null)
     {
-        var request = new Request
-        {
-            GroupId = group, MemberId = id, InstanceId = instanceId, MemberEpoch = Epoch,
-            SubscribedTopicNames = null, TopicPartitions = null,
-        };
+        Request request = CreateHeartbeat();
         change?.Invoke(request);
-        var response = await kafka.CallAsync<ConsumerGroupHeartbeatResponse>(Request.ApiKey, 1, request.Write);
-        Epoch = response.ErrorCode == 0 ? response.MemberEpoch : Epoch;
-        _assigned = response.Assignment?.TopicPartitions ?? _assigned;
-        return (KafkaError)response.ErrorCode;
+        return Receive(await kafka.CallAsync<ConsumerGroupHeartbeatResponse>(Request.ApiKey, 1, request.Write));
+    }
+
+    /// <summary>
+    /// Runs another request after a heartbeat has got its next epoch and before its response is built, as if both entries were
+    /// applied in one batch. It calls the handler directly, because a connection cannot pause it.
+    /// </summary>
+    public async Task BeatAroundAsync(Func<Task> other)
+    {
+        SingleNode node = kafka.Node;
+        var handler = new ConsumerHeartbeatHandler(
+            node.Cluster, node.Broker, node.Get<LogProposer>(), node.Get<GroupSessions>(), node.Get<MemberEviction>().Coordinator!,
+            NullLogger.Instance);
+        using var access = new SessionAccess(tokens: null, howTo: "", onRevoked: () => { });
+        using var call = new KafkaCall(new KafkaClient("", ""), Version: 1, access, new ProducerRuns(), CancellationToken.None)
+        {
+            Admission = node.Get<AdmissionControl>(), Action = ClientAction.Consume, Memory = new KafkaMemory(node.Get<NodeLimits>()),
+        };
+        var once = new Lazy<Task>(other);
+        var context = new PausingContext(
+            () => node.Broker.Groups.FindKafkaMember(group, id)!.Kafka!.Epoch > Epoch ? once.Value : Task.CompletedTask);
+        var response = new TaskCompletionSource<Task<ConsumerGroupHeartbeatResponse>>(TaskCreationOptions.RunContinuationsAsynchronously);
+        context.Post(_ => response.SetResult(handler.HandleAsync(CreateHeartbeat(), call).AsTask()), null);
+        Receive(await await response.Task);
+
+        // The handler does not pause if its entry is applied before it awaits the result.
+        await once.Value;
     }
 
     public async Task<KafkaError> CommitAsync(short version = 9, int partition = 0)
@@ -56,5 +85,29 @@ internal sealed class WireConsumer(KafkaConformance kafka, string group, string 
         var request = new OffsetFetchRequest { Groups = [new() { GroupId = group, MemberId = id, MemberEpoch = Epoch }] };
         var response = await kafka.CallAsync<OffsetFetchResponse>(OffsetFetchRequest.ApiKey, 9, request.Write);
         return (KafkaError)response.Groups[0].ErrorCode;
+    }
+
+    private Request CreateHeartbeat() => new()
+    {
+        GroupId = group, MemberId = id, InstanceId = instanceId, MemberEpoch = Epoch,
+        SubscribedTopicNames = null, TopicPartitions = null,
+    };
+
+    private KafkaError Receive(ConsumerGroupHeartbeatResponse response)
+    {
+        Epoch = response.ErrorCode == 0 ? response.MemberEpoch : Epoch;
+        _assigned = response.Assignment?.TopicPartitions ?? _assigned;
+        return (KafkaError)response.ErrorCode;
+    }
+
+    /// <summary>Awaits a task before each continuation.</summary>
+    private sealed class PausingContext(Func<Task> pause) : SynchronizationContext
+    {
+        public override void Post(SendOrPostCallback d, object? state) => _ = Task.Run(async () =>
+        {
+            await pause().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            SetSynchronizationContext(this);
+            d(state);
+        });
     }
 }
