@@ -1,5 +1,6 @@
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
+using Wiber.Client.Configuration;
 using Wiber.Testing;
 
 namespace Wiber.KafkaTests;
@@ -17,8 +18,10 @@ public class KafkaNodes : IAsyncLifetime
 
     protected virtual TestTiming Timing => TestTiming.Stable;
 
+    protected virtual LimitOptions Limits => new();
+
     public async Task InitializeAsync() =>
-        _cluster = await TestCluster.StartAsync(raft: Timing.Raft, hasKafkaPorts: true, profile: TestProfile.Local);
+        _cluster = await TestCluster.StartAsync(raft: Timing.Raft, limits: Limits, hasKafkaPorts: true, profile: TestProfile.Local);
 
     public async Task DisposeAsync() => await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
 
