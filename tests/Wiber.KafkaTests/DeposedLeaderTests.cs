@@ -75,6 +75,25 @@ public sealed class DeposedLeaderTests(KafkaNodes nodes) : IClassFixture<KafkaNo
     }
 
     [Fact]
+    public async Task A_consumer_that_fetches_its_offsets_from_the_former_leader_starts()
+    {
+        var partition = new TopicPartition(await nodes.CreateTopicAsync(), 0);
+        using IProducer<Null, int> producer = new ProducerBuilder<Null, int>(new ProducerConfig { BootstrapServers = nodes.Bootstrap })
+            .SetLogHandler((_, _) => { }).Build();
+        await producer.ProduceAsync(partition, new() { Value = 7 });
+        var config = new ConsumerConfig { BootstrapServers = nodes.Bootstrap, GroupId = "starting", EnableAutoCommit = false };
+        using IConsumer<Null, int> consumer = new ConsumerBuilder<Null, int>(config).SetLogHandler((_, _) => { }).Build();
+        consumer.Commit([new TopicPartitionOffset(partition, 0)]);
+
+        // Without a subscription there are no heartbeats, so the consumer keeps its coordinator.
+        await nodes.Cluster.Client.MoveLeaderAsync();
+        await nodes.Cluster.WaitForAllToFollowAsync();
+        consumer.Assign(partition);
+
+        Assert.Equal(7, consumer.Consume(TimeSpan.FromSeconds(60))?.Message.Value);
+    }
+
+    [Fact]
     public async Task A_static_member_keeps_the_id_that_it_got_in_an_unfinished_rebalance()
     {
         string leader = await nodes.Cluster.WaitForLeaderAsync();

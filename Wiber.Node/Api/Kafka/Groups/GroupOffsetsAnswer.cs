@@ -71,6 +71,12 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
     public async ValueTask<OffsetFetchResponse> FetchAsync(OffsetFetchRequest request, KafkaCall call)
     {
         KafkaError error = await coordinator.EnterAsync(call.Ended);
+        if (error != KafkaError.None && call.Login is { IsLibrdkafka: true })
+        {
+            // After a coordinator error, librdkafka never starts the assigned partitions. It does retry if the connection closes.
+            throw new KafkaException(error, "this node is not the coordinator, so librdkafka must fetch its offsets from the leader");
+        }
+
         UnstableOffsets? unstable = request.RequireStable ? new UnstableOffsets(broker, request) : null;
         OffsetFetchResponse response = Fetch(request, call, error);
         unstable?.Mark(response);
