@@ -118,6 +118,17 @@ public sealed class DeposedLeaderTests(KafkaNodes nodes) : IClassFixture<KafkaNo
         Assert.Equal(ErrorCode.NoError, error);
     }
 
+    [Fact]
+    public async Task A_static_member_that_cleared_its_id_during_a_failover_is_not_fenced()
+    {
+        NodeConfig leader = nodes.Cluster.Address(await nodes.Cluster.WaitForLeaderAsync());
+        (string, object)[] member = await JoinAndSyncAsync(leader, "timed-out");
+
+        ILookup<string, object?> response = await new RawRequest("Heartbeat", 3, [("MemberId", ""), .. member]).SendAsync(leader);
+
+        Assert.Equal(ErrorCode.UnknownMemberId, ErrorOf(response));
+    }
+
     private static RawRequest Join(string group, string id = "", string assignor = "range") => new(
         "JoinGroup", 5, ("GroupId", group), ("MemberId", id), ("GroupInstanceId", "pod"), ("SessionTimeoutMs", 600_000),
         ("ProtocolType", "test"), ("Name", assignor));

@@ -299,8 +299,9 @@ internal sealed partial class CoordinatedGroup
         member = instanceId is null ? _members.GetValueOrDefault(id) : FindInstance(instanceId);
         if (member is not null && member.Id != id)
         {
+            // librdkafka clears its id when its session times out, and can send a heartbeat before it joins. Fencing would be fatal.
             member = null;
-            return KafkaError.FencedInstanceId;
+            return id.Length == 0 ? KafkaError.UnknownMemberId : KafkaError.FencedInstanceId;
         }
 
         return member is null ? KafkaError.UnknownMemberId
