@@ -91,6 +91,9 @@ public sealed class MemberRestartTests(MemberRestartTests.Nodes nodes, ITestOutp
         SessionTimeoutMs = protocol == GroupProtocol.Classic ? SessionTimeoutMs : null,
         HeartbeatIntervalMs = protocol == GroupProtocol.Classic ? SessionTimeoutMs / 6 : null,
         ReconnectBackoffMaxMs = 500,
+
+        // librdkafka does not repeat a first metadata request whose node dies, and joins only after the next refresh.
+        TopicMetadataRefreshIntervalMs = 10_000,
         Debug = "cgrp,metadata",
     };
 
