@@ -58,12 +58,7 @@ internal sealed class EnduranceCluster(Hosts hosts, Recorder recorder) : IAsyncD
         File.Copy(hosts.PathOf($"{Admin}/tls/ca.pem"), hosts.PathOf($"{Team}/tls/ca.pem"));
         _http = CreateHttpClient(File.ReadAllText(hosts.PathOf($"{Admin}/login.token")).Trim());
         await Task.WhenAll(Members.Select(member => member.InstallAsync(program)));
-        if (program is null)
-        {
-            // Nodes up to release 0.8.0 bootstrap without a request.
-            await AdminAsync("up");
-        }
-
+        await AdminAsync("up");
         DistributeConfig();
         await WaitUntilHealthyAsync();
     }
