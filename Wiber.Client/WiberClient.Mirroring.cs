@@ -31,7 +31,7 @@ public sealed partial class WiberClient
     /// <summary>Like <see cref="PublishBatchAsync"/>, for a mirror's copies, which keep their partitions and ids.</summary>
     internal Task<BatchPublishAnswer> PublishCopiesAsync(
         string topic, int partition, IReadOnlyList<OutgoingMessage> copies, CancellationToken cancellationToken) =>
-        PublishBatchCoreAsync(topic, partition, copies, Acks.Quorum, MirrorHeaders, cancellationToken);
+        SendBatchAsync(topic, partition, copies, Acks.Quorum, MirrorHeaders, cancellationToken);
 
     /// <summary>
     /// Takes over a transactional id and fences its earlier holders, or continues as its holder after an abort.

@@ -302,9 +302,7 @@ public sealed partial class WiberClient
         int partition,
         IReadOnlyList<OutgoingMessage> messages,
         Acks? acks = null,
-        CancellationToken cancellationToken = default) => ClientTelemetry.RecordsSend
-            ? RecordPublishBatchAsync(topic, partition, messages, acks, cancellationToken)
-            : PublishBatchCoreAsync(topic, partition, messages, acks, headers: null, cancellationToken);
+        CancellationToken cancellationToken = default) => SendBatchAsync(topic, partition, messages, acks, headers: null, cancellationToken);
 
     private async Task<BatchPublishAnswer> PublishBatchCoreAsync(
         string topic, int partition, IReadOnlyList<OutgoingMessage> messages, Acks? acks, Dictionary<string, string>? headers,

@@ -14,7 +14,9 @@ public sealed partial class WiberClient
         string topic, IReadOnlyList<OutgoingMessage> messages, Acks? acks, int? partition, CancellationToken cancellationToken) =>
         ClientTelemetry.SendAsync(topic, messages, traced => PublishCoreAsync(topic, traced, acks, partition, queue: null, cancellationToken));
 
-    private Task<BatchPublishAnswer> RecordPublishBatchAsync(
-        string topic, int partition, IReadOnlyList<OutgoingMessage> messages, Acks? acks, CancellationToken cancellationToken) =>
-        ClientTelemetry.SendAsync(topic, messages, traced => PublishBatchCoreAsync(topic, partition, traced, acks, headers: null, cancellationToken));
+    private Task<BatchPublishAnswer> SendBatchAsync(
+        string topic, int partition, IReadOnlyList<OutgoingMessage> messages, Acks? acks, Dictionary<string, string>? headers,
+        CancellationToken cancellationToken) => ClientTelemetry.RecordsSend
+            ? ClientTelemetry.SendAsync(topic, messages, traced => PublishBatchCoreAsync(topic, partition, traced, acks, headers, cancellationToken))
+            : PublishBatchCoreAsync(topic, partition, messages, acks, headers, cancellationToken);
 }

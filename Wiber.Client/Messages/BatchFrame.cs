@@ -12,10 +12,7 @@ internal static class BatchFrame
 {
     public const string MediaType = "application/vnd.wiber.batches";
 
-    /// <summary>
-    /// The <c>Accept</c> value of a reader that supports version 2 batches. Other readers receive a copy converted by
-    /// <see cref="TextBatch"/>.
-    /// </summary>
+    /// <summary>The <c>Accept</c> value of a fetch. Without it, a node of 0.9.0 converts batches to version 1, with losses.</summary>
     public const string NewestMediaType = MediaType + ";version=2";
 
     /// <summary>The size of a frame header in bytes.</summary>

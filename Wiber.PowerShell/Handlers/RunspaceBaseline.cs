@@ -23,7 +23,7 @@ internal sealed class RunspaceBaseline
 
     private readonly (CultureInfo, CultureInfo) _cultures = (CultureInfo.CurrentCulture, CultureInfo.CurrentUICulture);
     private readonly ClusterTarget? _cluster = Session.Current;
-    private readonly IList _errors;
+    private readonly PSVariableIntrinsics _variables;
     private readonly PathIntrinsics _paths;
     private readonly string _location;
     private readonly List<(PSVariable Variable, object? Value)> _preferences = [];
@@ -33,7 +33,7 @@ internal sealed class RunspaceBaseline
     /// <summary>Records the current state. The current scope must be the global one.</summary>
     public RunspaceBaseline(SessionState session)
     {
-        _errors = (IList)session.PSVariable.GetValue("Error");
+        _variables = session.PSVariable;
         _paths = session.Path;
         _location = _paths.CurrentLocation.Path;
         foreach (string name in PreferenceNames)
@@ -57,7 +57,7 @@ internal sealed class RunspaceBaseline
     {
         (CultureInfo.CurrentCulture, CultureInfo.CurrentUICulture) = _cultures;
         Session.Current = _cluster;
-        _errors.Clear();
+        ((IList)_variables.GetValue("global:Error")).Clear();
         foreach ((PSVariable variable, object? value) in _preferences)
         {
             if (!ReferenceEquals(variable.Value, value))

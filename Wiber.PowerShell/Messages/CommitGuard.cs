@@ -38,7 +38,7 @@ internal sealed class CommitGuard : IDisposable
         _ignoresWhatIf = ScriptSwitches.ReadOwn(consumer, ScriptSwitches.WhatIf) is false;
         _confirm = ScriptSwitches.ReadOwn(consumer, ScriptSwitches.Confirm);
         _skipsAtStart = SkipCount;
-        _downstream = [.. EngineInternals.FindDownstream(consumer.CommandRuntime)];
+        _downstream = [.. EngineInternals.FindStages(consumer.CommandRuntime).Select(stage => stage.Cmdlet).OfType<PSCmdlet>()];
         _prompting = [.. _downstream];
 
         // An earlier No to the calling function was about something else.
@@ -105,7 +105,7 @@ internal sealed class CommitGuard : IDisposable
         }
 
         bool isSkipped = SkipCount != _skipsAtStart
-            || _prompting.Exists(each => EngineInternals.WasDeclined(each) || EngineInternals.WasDeclinedForAll(each));
+            || _prompting.Exists(each => EngineInternals.WasDeclined(each) || EngineInternals.WasDeclined(each, forAll: true));
         return isSkipped ? "an action was declined or ran with -WhatIf; to skip single messages, use -ManualCommit" : null;
     }
 

@@ -9,17 +9,14 @@ namespace Wiber.PowerShell.Pipeline;
 /// <summary>Inspects the script around the call of a command.</summary>
 internal static class CallSite
 {
-    /// <summary>The result for each call, so that a cmdlet in a loop parses its script once.</summary>
-    private static readonly ConditionalWeakTable<IScriptExtent, Ast?> Loops = [];
-
+    /// <summary>The calls at each position, so that a command in a loop parses its script once.</summary>
     private static readonly ConditionalWeakTable<IScriptExtent, CommandAst[]> Calls = [];
 
-    private static IEnumerable<CommandAst> RunningCalls =>
-        Runspace.DefaultRunspace.Debugger.GetCallStack().Take(1).SelectMany(frame => Calls.GetValue(frame.Position, ParseCalls));
-
-    /// <summary>Returns the calls of a command in the statement that the calling thread's script is running.</summary>
+    /// <summary>Returns the calls of a command, with any path or extension, in the statement that the calling thread's script is running.</summary>
     public static IEnumerable<CommandAst> FindRunningCalls(string name) =>
-        RunningCalls.Where(call => call.GetCommandName()?.Equals(name, StringComparison.OrdinalIgnoreCase) != false);
+        Runspace.DefaultRunspace.Debugger.GetCallStack().Take(1).SelectMany(frame => Calls.GetValue(frame.Position, ParseCalls))
+            .Where(call => Path.GetFileNameWithoutExtension(call.GetCommandName())
+                ?.Equals(Path.GetFileNameWithoutExtension(name), StringComparison.OrdinalIgnoreCase) != false);
 
     /// <summary>Returns the command that a call names with a constant, or null.</summary>
     public static CommandInfo? FindCommand(CommandAst call, PSCmdlet cmdlet)
@@ -32,7 +29,7 @@ internal static class CallSite
     /// <summary>Returns Out-Null or Out-File if a call's pipeline ends in one that PowerShell does not run as a command.</summary>
     public static string? FindRedirection(InvocationInfo invocation)
     {
-        if (EngineInternals.PositionOf(invocation) is not { } call || FindPipeline(call)?.PipelineElements[^1] is not CommandAst last)
+        if (FindPipeline(invocation)?.PipelineElements[^1] is not CommandAst last)
         {
             return null;
         }
@@ -44,25 +41,14 @@ internal static class CallSite
     }
 
     /// <summary>Finds a loop over the cmdlet's output that starts only after the cmdlet has ended.</summary>
-    /// <returns>The loop, or null if there is none.</returns>
-    public static Ast? FindLoop(InvocationInfo invocation) =>
-        EngineInternals.PositionOf(invocation) is { } call ? Loops.GetValue(call, FindLoop) : null;
+    public static Ast? FindLoop(InvocationInfo invocation) => FindPipeline(invocation) is { } pipeline ? FindLoopOver(pipeline) : null;
 
     /// <summary>
-    /// Whether <c>||</c> or <c>$?</c> tests the status of a call. PowerShell compiles both to the read of a field, which cannot be
-    /// observed at run time.
+    /// Whether <c>||</c> or <c>$?</c> tests the status of the script or program that has just ended. PowerShell compiles both to the
+    /// read of a field, which cannot be observed at run time.
     /// </summary>
-    public static bool IsStatusTested(InvocationInfo invocation) =>
-        EngineInternals.PositionOf(invocation) is { } call && FindPipeline(call) is { } pipeline && IsStatusTested(pipeline);
-
-    /// <summary>Like <see cref="IsStatusTested(InvocationInfo)"/>, for a program that the calling thread's script is running.</summary>
-    public static bool IsStatusTested(string program)
-    {
-        string name = Path.GetFileNameWithoutExtension(program);
-        CommandAst[] calls =
-            [.. RunningCalls.Where(call => Path.GetFileNameWithoutExtension(call.GetCommandName())?.Equals(name, StringComparison.OrdinalIgnoreCase) != false)];
-        return calls.Length > 0 && calls.All(call => IsStatusTested(call.Parent));
-    }
+    public static bool IsStatusTested(string name) =>
+        FindRunningCalls(name).ToArray() is [_, ..] calls && calls.All(call => IsStatusTested(call.Parent));
 
     private static bool IsStatusTested(Ast node) => node.Parent switch
     {
@@ -134,12 +120,9 @@ internal static class CallSite
             outer.StartOffset <= inner.StartOffset && inner.EndOffset <= outer.EndOffset;
     }
 
-    private static PipelineAst? FindPipeline(IScriptExtent call) =>
-        Parser.ParseInput(call.StartScriptPosition.GetFullScript() ?? "", out _, out _)
-            .Find(ast => ast is CommandAst && ast.Extent.StartOffset == call.StartOffset, searchNestedScriptBlocks: true)
-            ?.Parent as PipelineAst;
-
-    private static Ast? FindLoop(IScriptExtent call) => FindPipeline(call) is { } pipeline ? FindLoopOver(pipeline) : null;
+    private static PipelineAst? FindPipeline(InvocationInfo invocation) => EngineInternals.PositionOf(invocation) is { } position
+        ? Array.Find(Calls.GetValue(position, ParseCalls), call => call.Extent.StartOffset == position.StartOffset)?.Parent as PipelineAst
+        : null;
 
     private static Ast? FindLoopOver(Ast value) => value.Parent switch
     {

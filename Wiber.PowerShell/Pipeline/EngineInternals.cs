@@ -137,12 +137,9 @@ internal static class EngineInternals
 
     public static IScriptExtent? PositionOf(InvocationInfo call) => (IScriptExtent?)Read(call, Position);
 
-    /// <summary>Whether the response to the command's last confirmation prompt was No.</summary>
-    public static bool WasDeclined(PSCmdlet command) => Equals(Read(command.CommandRuntime, Response), ((FieldInfo)No!).GetValue(null));
-
-    /// <summary>Whether the response was No to All.</summary>
-    public static bool WasDeclinedForAll(PSCmdlet command) =>
-        Equals(Read(command.CommandRuntime, Response), ((FieldInfo)NoToAll!).GetValue(null));
+    /// <summary>Whether the response to the command's last confirmation prompt was No, or with <paramref name="forAll"/> No to All.</summary>
+    public static bool WasDeclined(PSCmdlet command, bool forAll = false) =>
+        Equals(Read(command.CommandRuntime, Response), ((FieldInfo)(forAll ? NoToAll : No)!).GetValue(null));
 
     /// <summary>Whether the pipeline ends because a command such as Select-Object -First has enough, not by an error or Ctrl+C.</summary>
     public static bool IsSatisfied(ICommandRuntime runtime) => FindProcessors(runtime).Any(each =>
@@ -161,13 +158,9 @@ internal static class EngineInternals
         new PipelineStage(
             Read(each, Command) as PSCmdlet, $"{each}", Read(each, Runtime, Processor) != Read(runtime, Processor), IsProgram(each)));
 
-    /// <summary>Returns the cmdlets and advanced functions among <see cref="FindStages"/>.</summary>
-    public static IEnumerable<PSCmdlet> FindDownstream(ICommandRuntime runtime) =>
-        FindProcessors(runtime).Select(each => Read(each, Command)).OfType<PSCmdlet>();
-
     /// <summary>Returns the ForEach-Object -Parallel that a cmdlet's output reaches, or null.</summary>
-    public static PSCmdlet? FindParallel(ICommandRuntime runtime) => FindDownstream(runtime)
-        .FirstOrDefault(each => each.GetType().FullName == ForEachObject && each.MyInvocation.BoundParameters.ContainsKey("Parallel"));
+    public static PSCmdlet? FindParallel(ICommandRuntime runtime) => FindStages(runtime).Select(stage => stage.Cmdlet)
+        .FirstOrDefault(each => each?.GetType().FullName == ForEachObject && each.MyInvocation.BoundParameters.ContainsKey("Parallel"));
 
     /// <summary>Returns the PSDataCollection of the tasks of ForEach-Object -Parallel, or null with -AsJob.</summary>
     public static object? TasksOf(PSCmdlet parallel) => Read(parallel, ParallelTasks);

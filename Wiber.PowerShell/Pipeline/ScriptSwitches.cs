@@ -38,24 +38,7 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
     /// Returns the value of the switch in a running call, or null if it is not specified. An argument that cannot be evaluated
     /// without side effects counts as true.
     /// </summary>
-    public bool? ReadCall()
-    {
-        var call = (CommandAst)script;
-        foreach (CommandElementAst element in call.CommandElements)
-        {
-            if (element is CommandParameterAst parameter && IsSwitch(parameter))
-            {
-                return parameter.Argument is not { } value || !IsReadable(value) || Test(value) is true;
-            }
-
-            if (element is VariableExpressionAst { Splatted: true } && (Evaluate(element) as IDictionary)?[name] is { } splatted)
-            {
-                return LanguagePrimitives.IsTrue(splatted);
-            }
-        }
-
-        return HasDefault(call) ? true : null;
-    }
+    public bool? ReadCall() => ((CommandAst)script).CommandElements.Select(Read).LastOrDefault(value => value is not null);
 
     private static bool IsReadable(Ast? expression) => expression switch
     {
@@ -72,12 +55,16 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
     private bool Applies(Ast element) =>
         Sets(element) && (element is not CommandParameterAst { Argument: null } || Runs(element) is true);
 
-    private bool Sets(Ast element) => element switch
+    private bool Sets(Ast element) => Read(element) is true;
+
+    /// <summary>The value that an element of a call gives the switch, or null. The command's name stands for its default.</summary>
+    private bool? Read(Ast element) => element switch
     {
-        CommandParameterAst parameter => IsSwitch(parameter) && (parameter.Argument is null || Test(parameter.Argument) is true),
-        VariableExpressionAst { Splatted: true } => Evaluate(element) is IDictionary table && LanguagePrimitives.IsTrue(table[name]),
-        StringConstantExpressionAst { Parent: CommandAst call } => call.CommandElements[0] == element && HasDefault(call),
-        _ => false,
+        CommandParameterAst parameter when IsSwitch(parameter) =>
+            parameter.Argument is not { } value || (IsRunning && !IsReadable(value)) || Test(value) is true,
+        VariableExpressionAst { Splatted: true } when (Evaluate(element) as IDictionary)?[name] is { } value => LanguagePrimitives.IsTrue(value),
+        StringConstantExpressionAst { Parent: CommandAst call } when call.CommandElements[0] == element && HasDefault(call) => true,
+        _ => null,
     };
 
     private bool HasDefault(CommandAst call)
@@ -95,15 +82,12 @@ internal sealed class ScriptSwitches(Ast script, string name, PSCmdlet cmdlet)
         foreach (DictionaryEntry entry in defaults)
         {
             if (entry.Key.ToString()!.Split(':') is [var pattern, var parameter] && Matches(parameter, name)
-                && entry.Value is not ScriptBlock && LanguagePrimitives.IsTrue(entry.Value))
+                && entry.Value is not ScriptBlock && LanguagePrimitives.IsTrue(entry.Value)
+                && CallSite.FindCommand(call, cmdlet) is { } command and not ApplicationInfo
+                && new WildcardPattern(pattern, WildcardOptions.IgnoreCase).IsMatch(command.Name)
+                && command.Parameters?.ContainsKey(name) is true)
             {
-                CommandInfo? command = CallSite.FindCommand(call, cmdlet);
-                if (command is not (null or ApplicationInfo)
-                    && new WildcardPattern(pattern, WildcardOptions.IgnoreCase).IsMatch(command.Name)
-                    && command.Parameters?.ContainsKey(name) is true)
-                {
-                    return true;
-                }
+                return true;
             }
         }
 

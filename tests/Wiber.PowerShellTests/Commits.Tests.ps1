@@ -229,6 +229,13 @@ Describe 'A consumer' {
         Get-Committed | Should -Be 0
     }
 
+    It 'leaves each error in $Error once' {
+        $Error.Clear()
+        Receive-WiberMessage @from -MaxMessages 1 | ForEach-Object { try { & { & { throw 'inside' } } } catch { } }
+        try { throw 'after' } catch { }
+        "$Error" | Should -Be 'after inside'
+    }
+
     It 'reports unread work although the script silences errors' {
         $lines = Invoke-PowerShell "Import-Module '$(Get-ModulePath)'; Connect-WiberCluster -Config '$($cluster.Config)'
             `$ErrorActionPreference = 'SilentlyContinue'; Receive-WiberMessage orders -Group $($from.Group) | ForEach-Object { Get-Item missing }" 2>&1

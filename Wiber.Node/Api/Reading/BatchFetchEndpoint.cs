@@ -38,9 +38,7 @@ internal sealed class BatchFetchEndpoint(
             await gate.ConfirmAbsenceAsync(context.RequestAborted);
         }
 
-        using BatchReadResult found = await ReadAsync(query, context);
-        BatchReadResult result =
-            KnowsNewest(context.Request) ? found : found with { Batches = [.. found.Batches.Select(batch => batch.ToText())] };
+        using BatchReadResult result = await ReadAsync(query, context);
         switch (result.Status)
         {
             case ReadStatus.UnknownTopic:
@@ -53,11 +51,6 @@ internal sealed class BatchFetchEndpoint(
             limits.AnswerBytes.Hold(Caller.Of(context.Request).Grant?.Name, result.Batches.Sum(batch => (long)batch.Bytes));
         await BatchFetchAnswer.WriteAsync(context.Response, result);
     }
-
-    /// <summary>Programs of release 0.1.0 read batches of version 1 only, and say nothing of it.</summary>
-    private static bool KnowsNewest(HttpRequest request) => request.GetTypedHeaders().Accept.Any(type =>
-        type.MediaType == BatchFrame.MediaType
-        && type.Parameters.Any(parameter => parameter.Name == "version" && parameter.Value == "2"));
 
     private async Task<BatchReadResult> ReadAsync(BatchFetchQuery query, HttpContext context)
     {

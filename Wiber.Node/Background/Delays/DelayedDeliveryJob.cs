@@ -38,7 +38,6 @@ internal sealed class DelayedDeliveryJob(
     private readonly WaitingMessages _waiting = new(broker);
     private readonly ScheduleRewind _rewind = new(broker, delays, logger);
     private readonly WriteContext _writes = new(broker, delays, status);
-    private readonly DueSchedules _recurring = new(new WriteContext(broker, delays, status), disk, mustWait ?? (_ => false), logger);
     private (string Queue, long DueUs)[] _delayedJobs = [];
     private ElapsedTime _elapsed;
     private Term _ledTerm;
@@ -50,11 +49,13 @@ internal sealed class DelayedDeliveryJob(
 
     public int IntervalMs { get; private set; }
 
+    private DueSchedules Recurring => field ??= new(_writes, disk, mustWait ?? (_ => false), logger);
+
     /// <summary>When there is work next. Removing orphans frees space, so it continues while a disk is full.</summary>
     private long NextDueUs => _schedule.HasOrphans && !disk.IsDepleted
         ? 0
         : Math.Min(
-            Math.Min((disk.HasReserve ? _schedule.NextDueUs : null) ?? long.MaxValue, _recurring.NextDueUs ?? long.MaxValue),
+            Math.Min((disk.HasReserve ? _schedule.NextDueUs : null) ?? long.MaxValue, Recurring.NextDueUs ?? long.MaxValue),
             _delayedJobs is [var first, ..] ? first.DueUs : long.MaxValue);
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
@@ -71,7 +72,7 @@ internal sealed class DelayedDeliveryJob(
             // Checked first, so that the schedule includes every entry that the check waits for.
             isReady = status().Role == Role.Leader
                 && (broker.FindTopic(PlannedDelivery.WaitingTopic) is not null
-                    || _recurring.NextDueUs is not null
+                    || Recurring.NextDueUs is not null
                     || _delayedJobs.Length > 0)
                 && IsReady();
 
@@ -134,7 +135,7 @@ internal sealed class DelayedDeliveryJob(
     private IEnumerable<ProposalBatch> Plan()
     {
         IEnumerable<ProposalBatch> deliveries = _schedule.NextDueUs is not null && disk.HasReserve ? Deliver() : [];
-        return deliveries.Concat(disk.HasReserve ? _rewind.Run(_ledTerm) : []).Concat(_recurring.Run(delays.Now)).Concat(DropOrphans())
+        return deliveries.Concat(disk.HasReserve ? _rewind.Run(_ledTerm) : []).Concat(Recurring.Run(delays.Now)).Concat(DropOrphans())
             .Concat(WakeJobs());
     }
 

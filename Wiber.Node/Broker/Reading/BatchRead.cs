@@ -124,18 +124,6 @@ internal sealed record StoredBatch(BatchPlace Place, ReadOnlyMemory<byte> Body, 
         return new StoredBatch(place, copy, Crc32C.Compute(copy.Span));
     }
 
-    /// <summary>The batch for a reader that knows version 1 only.</summary>
-    public StoredBatch ToText()
-    {
-        if (Body.Span[0] == 1)
-        {
-            return this;
-        }
-
-        ReadOnlyMemory<byte> text = TextBatch.Copy(Body.Span);
-        return this with { Body = text, Checksum = Crc32C.Compute(text.Span) };
-    }
-
     /// <summary>Writes the place's frame and what stands in front of the body in its own.</summary>
     /// <param name="target"><see cref="HeadBytes"/>.</param>
     public void WriteHead(Span<byte> target)

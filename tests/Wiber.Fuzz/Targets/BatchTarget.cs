@@ -6,7 +6,7 @@ namespace Wiber.Fuzz.Targets;
 
 /// <summary>
 /// An encoded batch: what is accepted has exactly one encoding, unless it is of version 2, where text may stand as any bytes do;
-/// every protocol can show it, and so can programs that know version 1 only.
+/// every protocol can show it.
 /// </summary>
 internal sealed class BatchTarget : FuzzTarget
 {
@@ -26,9 +26,6 @@ internal sealed class BatchTarget : FuzzTarget
         byte[] anew = BatchRewriter.Rewrite(input.Bytes);
         bool isFirst = input.Bytes[0] == 1;
         RequireEqual(isFirst ? input.Bytes : BatchRewriter.Rewrite(anew), anew, "the batch written anew");
-        Require(
-            isFirst || MessageBatchValidator.TryValidate(TextBatch.Copy(input.Bytes).Span, out _),
-            "what is text of a batch is none that may be stored");
         ShownMessages.Show(input.Bytes);
         return Verdict.Accepted;
     }

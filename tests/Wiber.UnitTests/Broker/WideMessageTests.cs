@@ -100,35 +100,6 @@ public sealed class WideMessageTests
         Assert.Equal(MessageBatchError.WideMessage, problem.Error);
     }
 
-    [Fact]
-    public void Old_readers_get_what_is_text()
-    {
-        _writer.Begin("topic", 3, new RecordNumbers(5, 0, 9));
-        Add(new MessageContent { TakesBytes = true, Key = AnyBytes, ClientTimestampUs = 5 });
-        Add(new MessageContent { Key = "k", Payload = "plain" });
-        Add(new MessageContent
-        {
-            TakesBytes = true,
-            Key = "key"u8,
-            Payload = "p"u8,
-            Headers = [MessageHeader.OfBytes("a", AnyBytes), MessageHeader.OfBytes("b", null), MessageHeader.OfBytes("c", "x"u8.ToArray())],
-        });
-
-        ReadOnlySpan<byte> text = TextBatch.Copy(_writer.Body.Span).Span;
-
-        Assert.True(MessageBatchValidator.TryValidate(text, out MessageBatchProblem problem), problem.ToString());
-        MessageBatchReader batch = Open(text);
-        Assert.Equal((1, 3, 0ul, 0ul, 3), (batch.Version, batch.Partition, batch.ProducerId, batch.Sequence, batch.Count));
-        Assert.Equal("topic", Encoding.ASCII.GetString(batch.Topic));
-        Assert.True(batch.MoveNext());
-        Assert.Equal((false, true, 5L), (batch.Current.Has(MessageFields.Key), batch.Current.Payload.IsEmpty, batch.Current.ClientTimestampUs));
-        Assert.True(batch.MoveNext());
-        Assert.Equal("plain", Encoding.UTF8.GetString(batch.Current.Payload));
-        Assert.True(batch.MoveNext());
-        Assert.Equal("key", Encoding.UTF8.GetString(batch.Current.Key));
-        Assert.Equal("b= c=78", Show(batch.Current.Headers));
-    }
-
     private static MessageBatchReader Open(ReadOnlySpan<byte> body)
     {
         Assert.True(MessageBatchReader.TryOpen(body, out MessageBatchReader batch, out MessageBatchError error), error.ToString());

@@ -104,6 +104,21 @@ public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
         Assert.Equal(code, problem?.Code);
     }
 
+    [Theory]
+    [InlineData(ApiRole.Write, WiberErrorCodes.InvalidMessage)]
+    [InlineData(ApiRole.Read, WiberErrorCodes.Forbidden)]
+    public async Task Only_a_writer_learns_why_its_write_is_rejected(ApiRole role, string code)
+    {
+        await ProposeAsync(new CreateTopic("rejecting", TopicConfig.Default), Caller.Cluster);
+        Node.Api.Publishing.Publisher publisher = node.Get<Node.Api.Publishing.Publisher>();
+        TopicDescription topic = node.Broker.FindTopic("rejecting")!;
+        RoutedBatch batch = publisher.Context.Router.Begin(topic);
+        Assert.True(batch.TryAdd(new() { Payload = "a" }, out _) && batch.TryAdd(new() { Payload = "b" }, out _));
+        var write = new WriteOperation(publisher.Context, WritePolicy.WholeBatch, topic, batch) { ExpectedOffset = 0 };
+
+        Assert.Equal(code, Assert.Throws<ProblemException>(() => publisher.Admit(CallerOf(role), write)).Problem.Code);
+    }
+
     private static string[] FindCallersInApi(Func<MethodReference, bool> isCallee) => FindCallers("Wiber.Node.Api", isCallee);
 
     private static string[] FindCallers(string layer, Func<MethodReference, bool> isCallee)
