@@ -231,8 +231,8 @@ Describe 'A consumer' {
 
     It 'leaves each error in $Error once' {
         $Error.Clear()
-        Receive-WiberMessage @from -MaxMessages 1 | ForEach-Object { try { & { & { throw 'inside' } } } catch { } }
-        try { throw 'after' } catch { }
+        Receive-WiberMessage @from -MaxMessages 1 | ForEach-Object { try { & { & { throw 'inside' } } } catch { $null = $_ }; Save-Order $_ }
+        try { throw 'after' } catch { $null = $_ }
         "$Error" | Should -Be 'after inside'
     }
 
