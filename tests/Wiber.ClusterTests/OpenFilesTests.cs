@@ -22,9 +22,7 @@ public sealed class OpenFilesTests
         try
         {
             string program = Path.Combine(folder, "node");
-            await File.WriteAllTextAsync(
-                program, $"#!/bin/sh\nulimit -n {FilesMax}\nulimit -Sn {FilesMax / 2}\nexec '{NodeExecutable.Locate()}' \"$@\"\n");
-            SystemCommand.Run("chmod", "500", program);
+            ShellScript.Write(program, $"ulimit -n {FilesMax}\nulimit -Sn {FilesMax / 2}\nexec '{NodeExecutable.Locate()}' \"$@\"");
             await using TestCluster cluster = await TestCluster.StartAsync(
                 nodes: 1,
                 profile: TestProfile.Local,

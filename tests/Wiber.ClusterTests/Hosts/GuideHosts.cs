@@ -33,14 +33,14 @@ internal sealed class GuideHosts : IAsyncDisposable
         Directory.CreateDirectory($"{_root}/bin");
         Directory.CreateDirectory($"{_root}/modules");
         Directory.CreateSymbolicLink($"{_root}/modules/Wiber", PlaceOf("Module"));
-        WriteProgram($"{_root}/bin/wiber", $"exec '{ProgramRun.Locate("Wiber.Tui", "wiber")}' \"$@\"");
-        WriteProgram(
+        ShellScript.Write($"{_root}/bin/wiber", $"exec '{ProgramRun.Locate("Wiber.Tui", "wiber")}' \"$@\"");
+        ShellScript.Write(
             $"{_root}/bin/pwsh",
             Environment.GetEnvironmentVariable("WIBER_PWSH") is { Length: > 0 } pwsh
                 ? $"exec '{pwsh}' \"$@\""
                 : $"exec dotnet '{PlaceOf("PowerShell")}' \"$@\"");
-        WriteProgram($"{_root}/bin/ssh", $"host=$1; shift; exec '{_root}'/\"$host.run\" \"$@\" </dev/null");
-        WriteProgram(
+        ShellScript.Write($"{_root}/bin/ssh", $"host=$1; shift; exec '{_root}'/\"$host.run\" \"$@\" </dev/null");
+        ShellScript.Write(
             $"{_root}/bin/scp",
             $"for to; do :; done; while [ $# -gt 1 ]; do cp \"$1\" '{_root}'/\"${{to%:}}/\" || exit; shift; done");
         AddHost(Admin, NodeNetwork.ClientHost);
@@ -121,12 +121,6 @@ internal sealed class GuideHosts : IAsyncDisposable
     public static string PlaceOf(string key) =>
         typeof(GuideHosts).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(each => each.Key == key).Value!;
 
-    private static void WriteProgram(string path, string code)
-    {
-        File.WriteAllText(path, $"#!/bin/sh\n{code}\n");
-        SystemCommand.Run("chmod", "700", path);
-    }
-
     private IEnumerable<NodeProcess> FindInstalled() =>
         from host in Servers
         let path = PathOn(host, ClusterConfig.DefaultFileName)
@@ -141,7 +135,7 @@ internal sealed class GuideHosts : IAsyncDisposable
         _addresses[name] = _network.AddressOf(networkHost);
         Directory.CreateDirectory($"{_root}/{name}");
         RaftOptions raft = TestTiming.Default.Raft;
-        WriteProgram(RunnerOf(name), $"""
+        ShellScript.Write(RunnerOf(name), $"""
             export PATH='{_root}/bin':"$PATH" WIBER_NODE='{NodeExecutable.Locate()}'
             # PowerShell puts its own folders first unless they are listed, and would then load an installed Wiber.
             export PSModulePath='{_root}/modules':'{UserModules}':/usr/local/share/powershell/Modules

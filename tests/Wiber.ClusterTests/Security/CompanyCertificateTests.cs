@@ -8,6 +8,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
+using Wiber.Testing;
 using Wiber.UnitTests.Client.Processes;
 
 namespace Wiber.ClusterTests.Security;
@@ -63,8 +64,7 @@ public sealed class CompanyCertificateTests : IDisposable
             await File.WriteAllTextAsync(store, chain[1].ExportCertificatePem());
         }
 
-        await File.WriteAllTextAsync(program, $"#!/bin/sh\nSSL_CERT_FILE='{store}' exec '{NodeExecutable.Locate()}' \"$@\"\n");
-        File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        ShellScript.Write(program, $"SSL_CERT_FILE='{store}' exec '{NodeExecutable.Locate()}' \"$@\"");
         NodeProcess[] nodes = [.. config.Nodes.Select(node => new NodeProcess(config, node, new() { ExecutablePath = program }))];
         try
         {

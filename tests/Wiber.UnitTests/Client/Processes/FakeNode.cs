@@ -1,5 +1,6 @@
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Processes;
 
@@ -24,17 +25,20 @@ internal sealed class FakeNode : IDisposable
     public const string Detach = "exec </dev/null >/dev/null 2>&1\n";
 
     // Arguments: --id ID --config FILE --data-root DIR --detached
-    private const string Prologue = "#!/bin/sh\ndata=\"$6/$2\"\n";
+    private const string Prologue = "data=\"$6/$2\"\n";
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("wiber-process-");
 
     public FakeNode(string script, NodeProcessOptions? options = null)
     {
         string executable = Path.Combine(_directory.FullName, "wiber-node");
-        File.WriteAllText(executable, (Prologue + script).ReplaceLineEndings("\n"));
-        if (!OperatingSystem.IsWindows())
+        if (OperatingSystem.IsWindows())
         {
-            File.SetUnixFileMode(executable, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            File.WriteAllText(executable, script);
+        }
+        else
+        {
+            ShellScript.Write(executable, Prologue + script);
         }
 
         Config = new ClusterConfig(

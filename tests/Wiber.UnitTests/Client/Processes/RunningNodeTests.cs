@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Wiber.Client.Processes;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Processes;
 
@@ -21,12 +22,7 @@ public sealed class RunningNodeTests : IDisposable
     private void AssertIsFound(string program, params string[] first)
     {
         string path = Path.Combine(_folder.FullName, program);
-        File.WriteAllText(path, "#!/bin/sh\nread line\n");
-        if (!OperatingSystem.IsWindows())
-        {
-            File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        }
-
+        ShellScript.Write(path, "read line");
         string config = Path.Combine(_folder.FullName, "cluster.toml");
         using Process process = Process.Start(
             new ProcessStartInfo(path, [.. first, "--id", "n7", "--config", config, "--data-root", "/srv/data"]) { RedirectStandardInput = true })!;

@@ -1,7 +1,7 @@
-using System.Diagnostics;
 using System.Runtime.Versioning;
 using Wiber.Client.Configuration;
 using Wiber.Client.Services;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Setup;
 
@@ -41,16 +41,7 @@ internal sealed class FakeSystem : IDisposable
 
     public void Dispose() => Directory.Delete(Root, recursive: true);
 
-    public void WriteTool(string name, string body)
-    {
-        string path = Path.Combine(Tools, name);
-        File.WriteAllText($"{path}.source", $"#!/bin/sh\necho \"$@\" >> \"$0.log\"\n{body}\n");
-
-        // A process that another test starts can inherit a handle of this one for a moment, and a file that is open for writing
-        // cannot be executed. So another process writes the program.
-        using var install = Process.Start("install", ["-m", "700", $"{path}.source", path]);
-        install.WaitForExit();
-    }
+    public void WriteTool(string name, string body) => ShellScript.Write(Path.Combine(Tools, name), $"echo \"$@\" >> \"$0.log\"\n{body}");
 }
 
 /// <summary>A test that needs root on Linux.</summary>

@@ -108,8 +108,7 @@ public sealed class NodeNetwork : IDisposable
         // `ip netns exec` gives the process its own mount namespace, so the machine's files stay as they are.
         string path = Path.Combine(_folder, $"{host}-{Path.GetFileName(program)}-{Guid.NewGuid():N}");
         string mounts = string.Concat(ResolverFiles.Select(file => $"mount --bind {_folder}/{file} /etc/{file} && "));
-        File.WriteAllText(path, $"#!/bin/sh\nexec ip netns exec {NamespaceOf(host)} sh -c '{mounts}exec \"$@\"' sh '{program}' \"$@\"\n");
-        SystemCommand.Run("chmod", "700", path);
+        ShellScript.Write(path, $"exec ip netns exec {NamespaceOf(host)} sh -c '{mounts}exec \"$@\"' sh '{program}' \"$@\"");
         return path;
     }
 
