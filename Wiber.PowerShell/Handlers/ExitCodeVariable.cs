@@ -69,7 +69,7 @@ internal sealed class ExitCodeVariable : PSVariable, IDisposable
             if (_unwinding.TryPeek(out ScriptExit? exit) && exit.Code.Equals(value) && exit.HasLeftScript)
             {
                 _unwinding.TryPop(out _);
-                _unread = exit.Code is 0 || CallSite.IsStatusTested(exit.Call!.InvocationName is "&" or "." ? exit.Call.MyCommand.Name : exit.Call.InvocationName) ? null : exit;
+                _unread = exit.Code is 0 || CallSite.IsStatusTested(exit.Call!) ? null : exit;
             }
             else
             {

@@ -43,12 +43,12 @@ internal static class CallSite
     /// <summary>Finds a loop over the cmdlet's output that starts only after the cmdlet has ended.</summary>
     public static Ast? FindLoop(InvocationInfo invocation) => FindPipeline(invocation) is { } pipeline ? FindLoopOver(pipeline) : null;
 
-    /// <summary>
-    /// Whether <c>||</c> or <c>$?</c> tests the status of the script or program that has just ended. PowerShell compiles both to the
-    /// read of a field, which cannot be observed at run time.
-    /// </summary>
-    public static bool IsStatusTested(string name) =>
-        FindRunningCalls(name).ToArray() is [_, ..] calls && calls.All(call => IsStatusTested(call.Parent));
+    /// <summary>Whether <c>||</c> or <c>$?</c> tests a call's status. Both compile to a field read, which cannot be observed.</summary>
+    public static bool IsStatusTested(InvocationInfo script) => FindPipeline(script) is { } pipeline && IsStatusTested(pipeline);
+
+    /// <summary>The same for a running program, whose position is unknown, so every call of that name must be tested.</summary>
+    public static bool IsStatusTested(string program) =>
+        FindRunningCalls(program).ToArray() is [_, ..] calls && calls.All(call => IsStatusTested(call.Parent));
 
     private static bool IsStatusTested(Ast node) => node.Parent switch
     {

@@ -24,6 +24,8 @@ BeforeDiscovery {
         { Receive-WiberMessage @from | TestDrive:/streams.ps1 }
         { Receive-WiberMessage @from | ForEach-Object { TestDrive:/charge.ps1 $_ } }
         { Receive-WiberMessage @from | ForEach-Object { TestDrive:/charge.ps1 @{ Offset = 9 } -Fail || $null; Save-Order $_ } }
+        { Receive-WiberMessage @from | ForEach-Object { TestDrive:/charge.ps1 @{ Offset = 9 } -Fail || TestDrive:/charge.ps1 $_ } }
+        { Receive-WiberMessage @from | ForEach-Object { Set-Alias pay TestDrive:/charge.ps1; & pay @{ Offset = 9 } -Fail || $null; Save-Order $_ } }
         { Receive-WiberMessage @from | ForEach-Object { Get-Missing -ErrorAction Ignore; Save-Order $_ } }
         { Receive-WiberMessage @from | ForEach-Object { $options = @{ ErrorAction = 'Ignore' }; Get-Item TestDrive:/missing @options; Save-Order $_ } }
         { Receive-WiberMessage @from | ForEach-Object { $options = @{ ErrorAction = 'SilentlyContinue' }; Save-Reported $_ @options } }
