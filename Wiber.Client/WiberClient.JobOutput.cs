@@ -59,27 +59,4 @@ public sealed partial class WiberClient
             }
             : null;
     }
-
-    /// <summary>A node of 0.8.0 rejects <see cref="JobOutput.StandardError"/>, so during an upgrade a record is resent without it.</summary>
-    internal async Task<LeaseResponse> StoreOutputsAsync(
-        string queue, string member, LeaseRequest request, JobOutput[] outputs, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await LeaseAsync(queue, member, request with { Outputs = outputs }, cancellationToken: cancellationToken)
-                .ConfigureAwait(false);
-        }
-        catch (WiberApiException error) when (error.IsOfRequestItself && outputs is [{ StandardError: not null } only])
-        {
-            var plain = new JobOutput
-            {
-                Job = only.Job,
-                Payload = only.Payload,
-                ContentType = only.ContentType,
-                Truncated = only.Truncated,
-                Attempt = only.Attempt,
-            };
-            return await StoreOutputsAsync(queue, member, request, [plain], cancellationToken).ConfigureAwait(false);
-        }
-    }
 }

@@ -3,6 +3,7 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Publishing;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;
@@ -24,14 +25,14 @@ public sealed partial class WiberClient
     {
         var batch = new MessageBatchWriter(BatchFrame.HeaderBytes, capacityBytes);
         batch.Begin(topic, partition);
-        Encode(batch, messages);
+        EncodedBody.AddAll(batch, messages);
         return batch.Frame();
     }
 
     /// <summary>Like <see cref="PublishBatchAsync"/>, for a mirror's copies, which keep their partitions and ids.</summary>
     internal Task<BatchPublishAnswer> PublishCopiesAsync(
         string topic, int partition, IReadOnlyList<OutgoingMessage> copies, CancellationToken cancellationToken) =>
-        SendBatchAsync(topic, partition, copies, Acks.Quorum, MirrorHeaders, cancellationToken);
+        _producer.PublishAsync(new BatchRequest(new(topic, Acks.Quorum, partition), MirrorHeaders), copies, cancellationToken);
 
     /// <summary>
     /// Takes over a transactional id and fences its earlier holders, or continues as its holder after an abort.

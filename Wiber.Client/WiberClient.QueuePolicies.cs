@@ -2,7 +2,6 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Publishing;
-using Wiber.Client.Telemetry;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;
@@ -54,7 +53,7 @@ public sealed partial class WiberClient
     public async Task<IReadOnlyList<JobHandle>> StartJobsAsync(
         string queue, IReadOnlyList<OutgoingMessage> jobs, CancellationToken cancellationToken = default)
     {
-        IReadOnlyList<PublishAnswer> results = await PublishJobsAsync(queue, parent: null, jobs, cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<PublishAnswer> results = await PublishAsync(PublishTarget.Queue(queue), jobs, cancellationToken).ConfigureAwait(false);
         return [.. results.Select(result => new JobHandle(this, queue, result))];
     }
 
@@ -81,43 +80,7 @@ public sealed partial class WiberClient
 
     internal void Report(string line) => _options.Report?.Invoke(line);
 
-    /// <summary>Publishes jobs with quorum acks. The node rejects them unless the queue exists.</summary>
-    internal Task<IReadOnlyList<PublishAnswer>> PublishJobsAsync(
-        string queue, ParentJob? parent, IReadOnlyList<OutgoingMessage> jobs, CancellationToken cancellationToken) =>
-        PublishJobsAsync(queue, parent, jobs, partition: null, cancellationToken);
-
-    internal async Task<IReadOnlyList<PublishAnswer>> PublishJobsAsync(
-        string queue, ParentJob? parent, IReadOnlyList<OutgoingMessage> jobs, int? partition, CancellationToken cancellationToken)
-    {
-        ArgumentException.ThrowIfNullOrEmpty(queue);
-        ArgumentNullException.ThrowIfNull(jobs);
-        RequireQueues();
-
-        // Only the topic's route has conditions.
-        if (jobs.Count == 0 || jobs.Any(job => job.ExpectedOffset is not null))
-        {
-            return parent is null || jobs.Count == 0
-                ? await SendToTopicAsync().ConfigureAwait(false)
-                : throw new ArgumentException("a job with a parent cannot have an expected offset", nameof(jobs));
-        }
-
-        return await (ClientTelemetry.RecordsSend ? ClientTelemetry.SendAsync(queue, jobs, SendToQueueAsync) : SendToQueueAsync(jobs))
-            .ConfigureAwait(false);
-
-        async Task<IReadOnlyList<PublishAnswer>> SendToTopicAsync()
-        {
-            string topic = (await GetQueueAsync(queue, cancellationToken).ConfigureAwait(false)).Topic;
-            return await PublishAsync(topic, jobs, Acks.Quorum, partition, cancellationToken).ConfigureAwait(false);
-        }
-
-        Task<IReadOnlyList<PublishAnswer>> SendToQueueAsync(IReadOnlyList<OutgoingMessage> messages)
-        {
-            var route = new QueueRoute($"{QueuePath(queue)}/jobs{parent?.Query}", hasParent: parent is not null);
-            return PublishCoreAsync(queue, messages, Acks.Quorum, partition, route, cancellationToken);
-        }
-    }
-
-    private static string QueuePath(string queue) => $"/v1/queues/{GroupSegment.Encode(queue)}";
+    internal static string QueuePath(string queue) => $"/v1/queues/{GroupSegment.Encode(queue)}";
 
     private async Task<QueueDescription> CallQueueAsync(
         HttpMethod method, string queue, string query, QueuePolicy? policy, CancellationToken cancellationToken)

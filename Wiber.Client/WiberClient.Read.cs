@@ -329,7 +329,6 @@ public sealed partial class WiberClient
     private Task<Attempt> ExchangePageAsync(ApiRequest request, ReadBarrier? barrier, CancellationToken cancellationToken) =>
         barrier?.ExchangeAsync(_sender, request, cancellationToken) ?? _sender.ExchangeAsync(request, cancellationToken);
 
-    /// <summary>The default is sent too, because that of 0.8.0 is local.</summary>
     private static string Query(ReadConsistency consistency) => consistency switch
     {
         ReadConsistency.Local => "&consistency=local",

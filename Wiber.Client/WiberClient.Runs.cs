@@ -79,7 +79,7 @@ public sealed partial class WiberClient
         foreach (List<ChildJob> request in SplitIntoRequests(jobs))
         {
             List<OutgoingMessage> messages = request.ConvertAll(job => job.Message);
-            PublishAnswer[] results = [.. await PublishJobsAsync(queue, parent, messages, cancellationToken).ConfigureAwait(false)];
+            PublishAnswer[] results = [.. await PublishAsync(PublishTarget.Queue(queue, parent), messages, cancellationToken).ConfigureAwait(false)];
             await AcceptEarlierJobsAsync(request, results, cancellationToken).ConfigureAwait(false);
             conflicts.Add(messages, results);
             handles.AddRange(results.Select(result => new JobHandle(this, queue, result)));

@@ -50,9 +50,9 @@ public sealed partial class WiberClient
             json.WriteString("missed", options.Missed.ToString().ToLowerInvariant());
             json.WriteBoolean("paused", options.Paused);
             json.WriteBoolean("replace", options.Replace);
-            if (options.OwnSkipIfUnfinished is not null || options.IsForQueue)
+            if (options.OwnSkipIfUnfinished is { } skips)
             {
-                json.WriteBoolean("skipIfUnfinished", options.OwnSkipIfUnfinished ?? options.Missed != MissedRuns.All);
+                json.WriteBoolean("skipIfUnfinished", skips);
             }
 
             json.WritePropertyName("message");

@@ -49,7 +49,7 @@ public sealed partial class WiberClient
             return await GetStatusAsync(node, cancellationToken).ConfigureAwait(false);
         }
         catch (WiberApiException error) when (error is { Code: WiberErrorCodes.OtherCluster, LocalDetail: null }
-            && _config is { Addresses: null } && _nodes.Contains(node) && _publishing is not null)
+            && _config is { Addresses: null } && _nodes.Contains(node) && _guard is not null)
         {
             // The filter excludes a client from WithToken, whose token is not in the options.
             using var unbound = new WiberClient(_config, _options);

@@ -6,6 +6,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Files;
 using Wiber.Client.Messages;
+using Wiber.Client.Publishing;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
 using Wiber.Client.Transport.Policy;
@@ -36,13 +37,9 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
     private readonly Uri[] _nodes;
     private readonly ClusterGuard? _guard;
     private readonly RequestSender _sender;
-
-    /// <summary>Null for a client from <see cref="WithToken"/>, whose connections would outlive it.</summary>
-    private readonly PublishConnections? _publishing;
-    private volatile PublishWindow _window = new();
+    private readonly Producer _producer;
 
     /// <summary>See <see cref="ApiRequest.Limit"/>.</summary>
-    private readonly SemaphoreSlim _publishLimit;
     private readonly SemaphoreSlim _readLimit;
     private readonly SemaphoreSlim _jobLimit;
 
@@ -94,8 +91,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         };
         _guard = config is null ? null : new ClusterGuard(config, tls, _options.ConnectTimeout / 2, _options.Time);
         _sender = new RequestSender(_options, new ConnectionOptions(tls, _guard, proxy), links, ClientToken.Find(_options, config));
-        _publishing = new PublishConnections(_sender, _options);
-        _publishLimit = new SemaphoreSlim(RequestsAtOnceMax);
+        _producer = new Producer(_sender, _options, new SemaphoreSlim(RequestsAtOnceMax), new PublishConnections(_sender, _options), CorrectAsync);
         _readLimit = new SemaphoreSlim(RequestsAtOnceMax);
         _jobLimit = new SemaphoreSlim(JobRequestsMax);
         JobLongPolls = new SemaphoreSlim(JobLongPollsMax);
@@ -107,7 +103,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         _options = other._options;
         _nodes = other._nodes;
         _sender = other._sender.WithToken(token);
-        _publishLimit = other._publishLimit;
+        _producer = new Producer(_sender, _options, other._producer.Limit, connections: null, CorrectAsync);
         _readLimit = other._readLimit;
         _jobLimit = other._jobLimit;
         JobLongPolls = other.JobLongPolls;
@@ -124,7 +120,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
     /// Gets the producer ID that nodes use to deduplicate retries. It is random and never 0, and changes after a publish with
     /// an unknown outcome.
     /// </summary>
-    public ulong ProducerId => _window.ProducerId;
+    public ulong ProducerId => _producer.Id;
 
     /// <summary>The cluster as its nodes last described it; null before the first response.</summary>
     internal ClusterView? View => WithLinks(links => links.View);
@@ -149,15 +145,14 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
     internal TimeSpan CallTimeout => _options.CallTimeout;
 
     /// <summary>Uses a new <see cref="ProducerId"/> for later publishes. Publishes in flight keep theirs.</summary>
-    public void RenewProducerId() => Interlocked.Exchange(ref _window, new PublishWindow()).Retire();
+    public void RenewProducerId() => _producer.RenewId();
 
     /// <summary>Closes the connections.</summary>
     public void Dispose()
     {
         _sender.Dispose();
-        _publishing?.Dispose();
+        _producer.Dispose();
         _guard?.Dispose();
-        _window.Dispose();
         _measuring.Dispose();
     }
 
@@ -179,7 +174,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         return string.IsNullOrEmpty(path) ? null : TrustedAuthority.ClientOptionsOf(path);
     }
 
-    private static string TopicPath(string topic) => $"/v1/topics/{PathSegment(topic, "topic", WiberErrorCodes.InvalidTopic)}";
+    internal static string TopicPath(string topic) => $"/v1/topics/{PathSegment(topic, "topic", WiberErrorCodes.InvalidTopic)}";
 
     /// <summary>Escapes a name. An empty or dot segment would be removed from the path, and the request would reach another route.</summary>
     private static string PathSegment(string name, string kind, string errorCode = "invalid_argument") => name is null or "" or "." or ".."
@@ -187,7 +182,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
             + "specify a name that is not empty, '.' or '..'")
         : Uri.EscapeDataString(name);
 
-    private static T Read<T>(ReadOnlySpan<byte> json, JsonTypeInfo<T> type)
+    internal static T Read<T>(ReadOnlySpan<byte> json, JsonTypeInfo<T> type)
         where T : class
     {
         try
@@ -200,7 +195,7 @@ public sealed partial class WiberClient : IWiberPublisher, IWiberReader, IWiberR
         }
     }
 
-    private static WiberApiException NotOfThisApi(Exception? error) => new(
+    internal static WiberApiException NotOfThisApi(Exception? error) => new(
         WiberErrorCodes.InvalidAnswer,
         null,
         $"cannot parse the node's response: {error?.Message ?? "it does not match the request"}",

@@ -138,9 +138,6 @@ public sealed class ScheduleOptions
 
     /// <summary>Null unless the caller has set the property, because a queue's schedule has another default.</summary>
     internal bool? OwnSkipIfUnfinished { get; init; }
-
-    /// <summary>Whether the caller knows that a queue reads the topic. The request then states the default, which 0.8.0 lacks.</summary>
-    internal bool IsForQueue { get; init; }
 }
 
 /// <summary>Specifies what a <see cref="Schedule"/> publishes if it is more than a minute late.</summary>

@@ -115,4 +115,7 @@ internal static class WiberHeaders
 
     /// <summary>On a batch fetch response, the end offset of the partition.</summary>
     public const string EndOffset = "Wiber-End-Offset";
+
+    /// <summary>In a response: a publish connection and a batch of jobs accept everything that JSON does. Nodes of 0.9.0 do not send it.</summary>
+    internal const string AllRules = "Wiber-All-Rules";
 }

@@ -19,9 +19,8 @@ namespace Wiber.Client.Messages;
 ///  else:   12 problem details in JSON
 /// </code>
 /// The client chooses the request numbers. Responses carry them back and can arrive in any order.
-/// If the upgrade response has the header <c>Wiber-Trace</c>, a request may add 2 to byte 9. Its batch then follows a u16 length
-/// and a W3C trace context in ASCII: the 55 characters of <c>traceparent</c>, and then <c>tracestate</c>.
-/// If it has <c>Wiber-Jobs</c>, a request may add 4. The node then stores the message only if its topic is a queue.
+/// If a request adds 2 to byte 9, its batch follows a u16 length and a W3C trace context in ASCII: the 55 characters of
+/// <c>traceparent</c>, and then <c>tracestate</c>. If it adds 4, the message is a job, and its batch names the queue.
 /// </summary>
 internal static class PublishFrame
 {
@@ -225,7 +224,7 @@ internal readonly record struct PublishFrameRequest(uint Number, Acks? Acks, boo
     /// <summary>The caller's trace context, or null.</summary>
     internal string? Trace { get; init; }
 
-    /// <summary>Whether the batch's topic must be a queue.</summary>
+    /// <summary>Whether the batch names a queue instead of a topic.</summary>
     internal bool IsJob { get; init; }
 }
 

@@ -10,7 +10,7 @@ namespace Wiber.Client.Publishing;
 /// </summary>
 internal static class EncodedBody
 {
-    /// <summary>Smaller requests gain too little to risk a second attempt at a node that accepts only JSON.</summary>
+    /// <summary>Smaller requests gain too little, and only JSON has the node's fast path.</summary>
     private const int MessagesMin = 64;
 
     private const int PayloadBytesMin = 64 * 1024;
@@ -36,11 +36,36 @@ internal static class EncodedBody
         return true;
     }
 
+    /// <summary>Encodes a message for a <see cref="Transport.PublishConnection"/>. Returns false if it needs JSON.</summary>
+    public static bool TryEncode(string topic, OutgoingMessage message, PublishIdentity identity, MessageBatchWriter batch)
+    {
+        if (!TopicName.TryValidate(topic, out _) || identity.Partition < 0)
+        {
+            return false;
+        }
+
+        batch.Begin(topic, identity.Partition ?? 0, identity.Producer, identity.Sequence);
+        return TryAdd(batch, message);
+    }
+
+    /// <summary>Adds messages without checking their payloads against their content types.</summary>
+    /// <exception cref="ArgumentException">A message exceeds a limit.</exception>
+    public static void AddAll(MessageBatchWriter batch, IReadOnlyList<OutgoingMessage> messages)
+    {
+        for (int i = 0; i < messages.Count; i++)
+        {
+            if (!batch.TryAdd(messages[i].ToContent(), out MessageBatchError error))
+            {
+                throw new ArgumentException(new MessageBatchProblem(error, i).ToString(), nameof(messages));
+            }
+        }
+    }
+
     /// <summary>
     /// Adds a message to a batch. Returns false if it needs JSON: it is delayed or conditional, its time would be rounded
     /// differently, or it is invalid, which nodes explain.
     /// </summary>
-    public static bool TryAdd(MessageBatchWriter batch, OutgoingMessage message) =>
+    private static bool TryAdd(MessageBatchWriter batch, OutgoingMessage message) =>
         message is { Clock: null, IsDelayed: false, ExpectedOffset: null }
         && message.FindContradiction() is null
         && !(message.Timestamp < DateTimeOffset.UnixEpoch)

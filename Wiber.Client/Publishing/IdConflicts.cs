@@ -38,10 +38,6 @@ internal sealed class IdConflicts
             : null;
     }
 
-    /// <exception cref="WiberApiException">The message has a conflict.</exception>
-    public static PublishAnswer Check(OutgoingMessage message, PublishAnswer result) =>
-        (result.PayloadDiffers || result.NotQueued) && FindError([message], [result]) is { } error ? throw error : result;
-
     /// <summary>Returns the error with a front end's name of the option that keeps the first message, or null.</summary>
     public string? Describe(string option)
     {

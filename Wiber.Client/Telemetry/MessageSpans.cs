@@ -28,7 +28,8 @@ internal static class MessageSpans
         try
         {
             T result = await send(AddContext(messages)).ConfigureAwait(false);
-            if (activity is not null && result is PublishAnswer stored)
+            PublishAnswer? stored = result is IReadOnlyList<PublishAnswer> and [var only] ? only : result as PublishAnswer;
+            if (activity is not null && stored is not null)
             {
                 SetPosition(activity, stored.Partition, stored.Offset, stored.Id);
             }

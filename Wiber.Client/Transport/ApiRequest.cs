@@ -29,13 +29,10 @@ internal sealed record ApiRequest
 
     public string? ContentType { get; init; }
 
-    /// <summary>
-    /// Creates the JSON form of encoded jobs, or is null. An encoded batch names its topic, which the node rejects if the queue reads a
-    /// topic of another name.
-    /// </summary>
+    /// <summary>Creates the JSON form of encoded jobs, or is null. A node of 0.9.0 rejects their batch if the queue's topic has another name.</summary>
     public Func<PublishBody>? JsonBody { get; init; }
 
-    /// <summary>What came of it already at a node, without a request of its own; null if nothing was tried.</summary>
+    /// <summary>The first attempt, if it has used a publish connection; otherwise null.</summary>
     public (Uri Node, Attempt Attempt)? First { get; init; }
 
     /// <summary>Identity of a publish: its producer and that producer's number of it.</summary>

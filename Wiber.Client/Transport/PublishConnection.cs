@@ -70,13 +70,10 @@ internal sealed class PublishConnection : IDisposable
 
     public bool IsBroken => _isBroken;
 
-    /// <summary>Whether the node has sent <see cref="PublishFrame.TraceHeader"/>.</summary>
-    public bool AcceptsTrace { get; init; }
+    /// <summary>False for a node of 0.9.0, which decides about some jobs and IDs only in an HTTP request.</summary>
+    public bool AppliesAllRules { get; init; }
 
-    /// <summary>Whether the node has sent <see cref="PublishFrame.JobsHeader"/>.</summary>
-    public bool AcceptsJobs { get; init; }
-
-    /// <summary>Publishes a message. Returns null if the connection is already broken, or the node cannot check a job's queue.</summary>
+    /// <summary>Publishes a message. Returns null if the connection is already broken.</summary>
     /// <param name="message">A batch with the message, which is copied.</param>
     /// <param name="topic">Its topic.</param>
     /// <param name="header">The request, without its number and trace context.</param>
@@ -86,11 +83,11 @@ internal sealed class PublishConnection : IDisposable
         MessageBatchWriter message, string topic, PublishFrameRequest header, long start, CancellationToken cancellationToken)
     {
         var pending = new PendingMessage(this, topic, start);
-        string? trace = AcceptsTrace ? PublishFrame.FormatTrace(Activity.Current) : null;
+        string? trace = PublishFrame.FormatTrace(Activity.Current);
         bool isDeferred;
         lock (_gate)
         {
-            if (_isBroken || (header.IsJob && !AcceptsJobs))
+            if (_isBroken)
             {
                 return null;
             }

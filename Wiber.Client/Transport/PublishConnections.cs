@@ -3,6 +3,8 @@ using System.Diagnostics;
 using System.Net;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Publishing;
+using Wiber.Client.Telemetry;
 using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
@@ -22,9 +24,51 @@ internal sealed class PublishConnections(RequestSender sender, WiberClientOption
         Headers = new Dictionary<string, string> { ["Connection"] = "Upgrade", ["Upgrade"] = PublishFrame.Protocol },
     };
 
+    /// <summary>A connection copies the message before the thread does anything else.</summary>
+    [ThreadStatic]
+    private static MessageBatchWriter? s_buffer;
+
     private readonly ConcurrentDictionary<Uri, Slot> _slots = new();
     private long _lastMembers = options.Time.NowMs();
     private volatile bool _isDisposed;
+
+    private Uri PreferredNode => sender.Policy.Run(static policy => policy.Links.Preferred);
+
+    /// <summary>Sends a message to the preferred node. Returns null if it was not sent, because it needs an HTTP request.</summary>
+    /// <param name="target">The topic or queue.</param>
+    /// <param name="message">The message.</param>
+    /// <param name="identity">Its sequence number.</param>
+    /// <param name="isConcurrent">Whether the producer has other messages in flight.</param>
+    /// <param name="start">When the call began, from which its deadline counts.</param>
+    /// <param name="cancellationToken">Ends the wait. The message may be stored.</param>
+    public async ValueTask<(Uri Node, Attempt Attempt)?> TryPublishAsync(
+        PublishTarget target, OutgoingMessage message, PublishIdentity identity, bool isConcurrent, long start, CancellationToken cancellationToken)
+    {
+        PublishConnection? connection = Find(PreferredNode);
+        if (connection is null && isConcurrent && _slots.GetValueOrDefault(PreferredNode)?.Opening is { IsCompleted: false } opening)
+        {
+            // Each caller of a burst would otherwise open a connection for one message.
+            await opening.WaitAtMost(Math.Min(Timing.StepMs, options.CallTimeout.ToMs() / 4), options.Time, cancellationToken);
+            connection = Find(PreferredNode);
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
+        bool needsAllRules = target.IsQueue || message.Id is not null;
+        if (connection is null || (needsAllRules && !connection.AppliesAllRules) || target.Acks is < Acks.Quorum or > Acks.None
+            || !EncodedBody.TryEncode(target.Name, message, identity, s_buffer ??= new MessageBatchWriter()))
+        {
+            return null;
+        }
+
+        var header = new PublishFrameRequest(0, target.Acks, target.Partition is not null, LeaderWaitMs: 0) { IsJob = target.IsQueue };
+        if (connection.TryPublish(s_buffer, target.Name, header, start, cancellationToken) is not { } response)
+        {
+            return null;
+        }
+
+        ClientTelemetry.NoteServer(connection.Node);
+        return (connection.Node, await response.ConfigureAwait(false));
+    }
 
     /// <summary>Returns the connection to a node, or null if it is not open.</summary>
     public PublishConnection? Find(Uri node)
@@ -52,9 +96,6 @@ internal sealed class PublishConnections(RequestSender sender, WiberClientOption
         return connection;
     }
 
-    /// <summary>Returns the task that is opening the connection to a node, or null.</summary>
-    public Task? FindOpening(Uri node) => _slots.GetValueOrDefault(node)?.Opening is { IsCompleted: false } opening ? opening : null;
-
     public void Dispose()
     {
         _isDisposed = true;
@@ -81,8 +122,7 @@ internal sealed class PublishConnections(RequestSender sender, WiberClientOption
                 Stream stream = await response.Content.ReadAsStreamAsync().ConfigureAwait(false);
                 connection = new PublishConnection(stream, meter, node, route, sender.Policy, options)
                 {
-                    AcceptsTrace = response.Headers.Contains(PublishFrame.TraceHeader),
-                    AcceptsJobs = response.Headers.Contains(PublishFrame.JobsHeader),
+                    AppliesAllRules = response.Headers.Contains(WiberHeaders.AllRules),
                 };
             }
             else

@@ -11,7 +11,8 @@ internal sealed record ResponseOrigin(
     string? Members = null,
     string? Unreachable = null,
     string? Progress = null,
-    bool IsStalled = false)
+    bool IsStalled = false,
+    bool AppliesAllRules = false)
 {
     public static ResponseOrigin Read(HttpResponseHeaders headers)
     {
@@ -24,6 +25,7 @@ internal sealed record ResponseOrigin(
             Find(RouteHeaders.Members),
             Find(RouteHeaders.Unreachable),
             Find(WiberHeaders.Progress),
-            Find(WiberHeaders.Stalled) is not null);
+            Find(WiberHeaders.Stalled) is not null,
+            Find(WiberHeaders.AllRules) is not null);
     }
 }

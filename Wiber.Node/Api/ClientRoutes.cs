@@ -41,7 +41,7 @@ internal sealed class ClientRoutes(IServiceProvider services, RequestKinds kinds
         var fetchBatches = services.Create<BatchFetchEndpoint>();
         var stream = services.Create<StreamEndpoint>();
         var ordering = services.Create<OrderingEndpoint>();
-        var connections = services.Create<PublishConnectionEndpoint>(services.Create<PipelinedStarts>(), kinds.Publish);
+        var connections = services.Create<PublishConnectionEndpoint>(kinds.Publish);
         routes.MapGet(PublishFrame.Path, WithoutQuery(connections.HandleAsync)).WithMetadata(kinds.Stream);
         routes.MapPost("/v1/topics/{topic}/messages", ToLeader(publish.HandleAsync)).WithMetadata(kinds.Publish);
         routes.MapGet("/v1/topics/{topic}/messages", ToLeader(fetch.HandleAsync)).WithMetadata(kinds.Read);

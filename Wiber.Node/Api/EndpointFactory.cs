@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Wiber.Node.Api;
 
-/// <summary>Creates endpoints. Only the route tables call it: an endpoint lists the services that it uses in its constructor.</summary>
+/// <summary>Creates endpoints and their connections. Each lists the services that it uses in its constructor.</summary>
 internal static class EndpointFactory
 {
     /// <summary>Takes each constructor parameter from the arguments, or else from the registered services.</summary>

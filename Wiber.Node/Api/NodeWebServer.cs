@@ -62,7 +62,7 @@ internal sealed class NodeWebServer(
 
     /// <summary>The container disposes these services with the server.</summary>
     private static IServiceCollection AddSharedServices(IServiceCollection services) => services
-        .AddSingleton<LogProposer>().AddSingleton<TopicResolver>().AddSingleton<Publisher>()
+        .AddSingleton<LogProposer>().AddSingleton<TopicResolver>().AddSingleton<QueueResolver>().AddSingleton<Publisher>()
         .AddSingleton<RelayPublisher>().AddSingleton<ProducerIds>()
         .AddSingleton<TopicChanges>().AddSingleton<MemberChanges>().AddSingleton<TokenChanges>()
         .AddSingleton<QueueStepRunner>().AddSingleton<DeadJobSender>().AddSingleton<Jobs.Delayed.DelayedMessages>()

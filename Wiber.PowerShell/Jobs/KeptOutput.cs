@@ -9,7 +9,7 @@ namespace Wiber.PowerShell.Jobs;
 
 /// <summary>
 /// The payload that -KeepOutput stores: the text, followed by each <see cref="OutputRecord"/>. Records are compressed only when they
-/// would not fit otherwise, which keeps short jobs fast and their objects readable by 0.5.0. Of output that is still too large, the
+/// would not fit otherwise, which keeps short jobs fast. Of output that is still too large, the
 /// start and the end remain. Thread-safe.
 /// </summary>
 internal sealed class KeptOutput

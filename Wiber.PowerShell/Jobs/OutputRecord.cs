@@ -23,7 +23,7 @@ internal enum OutputKind
 }
 
 /// <summary>One value that a script block wrote. It is stored as the character of its stream, followed by CLIXML.</summary>
-/// <remarks>The tags of an information record follow in base64, in an XML comment that readers of 0.6.0 ignore.</remarks>
+/// <remarks>The tags of an information record follow in base64, in an XML comment.</remarks>
 internal readonly partial record struct OutputRecord(OutputKind Kind, object? Value, string[]? Tags = null)
 {
     private const string TagsStart = "<!--";
@@ -98,7 +98,7 @@ internal readonly partial record struct OutputRecord(OutputKind Kind, object? Va
     private static string ToXmlText(object? value) =>
         ObjectText.Of(value).Replace('\ufffe', '\ufffd').Replace('\uffff', '\ufffd');
 
-    /// <summary>A message with properties, which readers of 0.5.0 take for the message alone.</summary>
+    /// <summary>An error is stored as its message with three properties, because its CLIXML includes the script's text and variables.</summary>
     private static PSObject Flatten(ErrorRecord error, object? target)
     {
         var flat = new PSObject(ToXmlText(error));

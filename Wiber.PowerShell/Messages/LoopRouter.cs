@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Publishing;
 
 namespace Wiber.PowerShell.Messages;
 
@@ -13,38 +14,38 @@ internal sealed class LoopRouter(WiberClient client)
 {
     private readonly ConcurrentDictionary<string, int> _partitions = new(StringComparer.Ordinal);
 
-    public Task<PublishAnswer> PublishAsync(string topic, OutgoingMessage message, Acks? acks, CancellationToken token) =>
-        SendAsync(topic, message, partition => client.PublishAsync(topic, message, acks, partition, token));
-
-    public Task<PublishAnswer> StartJobAsync(string queue, OutgoingMessage job, CancellationToken token) => SendAsync(
-        queue, job, async partition => (await client.PublishJobsAsync(queue, parent: null, [job], partition, token).ConfigureAwait(false))[0]);
-
-    private async Task<PublishAnswer> SendAsync(string topic, OutgoingMessage message, Func<int?, Task<PublishAnswer>> send)
+    /// <summary>Sends one request of a call.</summary>
+    public async Task<IReadOnlyList<PublishAnswer>> PublishAsync(
+        PublishTarget target, IReadOnlyList<OutgoingMessage> messages, bool isFirstOfCall, CancellationToken token)
     {
-        if (_partitions.TryGetValue(topic, out int partition))
+        bool isOfLoop = isFirstOfCall && target is { Partition: null, Parent: null } && messages is [{ Key: null, KeyBytes: null } first]
+            && !(target.IsQueue && first.IsDelayed);
+        if (isOfLoop && _partitions.TryGetValue(target.Name, out int partition))
         {
             try
             {
-                return await send(partition).ConfigureAwait(false);
+                return await SendAsync(target with { Partition = partition }).ConfigureAwait(false);
             }
-            catch (WiberApiException error) when (error is { Code: "unknown_partition", MayBeStored: false })
+            catch (WiberApiException error) when (error is { Code: WiberErrorCodes.UnknownPartition, MayBeStored: false })
             {
                 // The topic was recreated with fewer partitions.
-                _partitions.TryRemove(topic, out _);
+                _partitions.TryRemove(target.Name, out _);
             }
         }
 
         // The partition of a delayed message is selected at its delivery, so a new producer would not affect it.
-        if (message is not { Delay: null, DeliverAt: null })
+        if (!isOfLoop || messages[0].IsDelayed)
         {
-            return await send(null).ConfigureAwait(false);
+            return await SendAsync(target).ConfigureAwait(false);
         }
 
         client.RenewProducerId();
-        PublishAnswer result = await send(null).ConfigureAwait(false);
+        IReadOnlyList<PublishAnswer> results = await SendAsync(target).ConfigureAwait(false);
 
         // A duplicate names the partition of its original, in which a repeated loop continues.
-        _partitions[topic] = result.Partition;
-        return result;
+        _partitions[target.Name] = results[0].Partition;
+        return results;
+
+        Task<IReadOnlyList<PublishAnswer>> SendAsync(PublishTarget to) => client.PublishAsync(to, messages, token);
     }
 }

@@ -59,19 +59,10 @@ internal sealed class SendLanes(WiberCommand cmdlet, Guid session, Acks? acks)
         }
 
         long requests = 0;
+        PublishTarget target = isQueue ? PublishTarget.Queue(topic, parent) : new(topic, acks, partition);
         lane = new SendLane(
             connection.ConfigOrAddresses,
-            async (messages, token) => (++requests, partition, messages) switch
-            {
-                (1, _, [{ Key: null, KeyBytes: null, IsDelayed: false } first]) when isQueue && parent is null =>
-                    [await connection.LoopRouter.StartJobAsync(topic, first, token).ConfigureAwait(false)],
-                _ when isQueue =>
-                    await connection.Client.PublishJobsAsync(topic, parent, messages, token).ConfigureAwait(false),
-                (1, null, [{ Key: null, KeyBytes: null } first]) =>
-                    [await connection.LoopRouter.PublishAsync(topic, first, acks, token).ConfigureAwait(false)],
-                (_, _, [var only]) => [await connection.Client.PublishAsync(topic, only, acks, partition, token).ConfigureAwait(false)],
-                _ => await connection.Client.PublishAsync(topic, messages, acks, partition, token).ConfigureAwait(false),
-            },
+            (messages, token) => connection.LoopRouter.PublishAsync(target, messages, isFirstOfCall: ++requests == 1, token),
             cmdlet.StopToken,
             TimeSpan.FromTicks(Math.Min(RequestDuration.Ticks, connection.Options.CallTimeout.Ticks / 4)))
         {

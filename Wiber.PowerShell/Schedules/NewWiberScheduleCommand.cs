@@ -128,7 +128,6 @@ public sealed class NewWiberScheduleCommand : AnswerCommand
                 TimeZone = TimeZone ?? TimeZoneInfo.Local.Id,
                 Missed = Missed,
                 OwnSkipIfUnfinished = ReadSwitch(nameof(SkipIfUnfinished), SkipIfUnfinished),
-                IsForQueue = _isForQueue,
                 Paused = ReadSwitch(nameof(Paused), Paused) ?? false,
                 Replace = Force,
             };

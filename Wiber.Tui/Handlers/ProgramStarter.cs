@@ -20,7 +20,13 @@ internal static partial class ProgramStarter
     /// <summary>On macOS, a new pipe is inheritable for a moment, and an inherited write end would keep it open.</summary>
     private static readonly Lock Gate = new();
 
-    public static bool SharesProcessGroup(bool usesTerminal) => !OperatingSystem.IsWindows() && (usesTerminal || !SessionStarter.IsNeeded);
+    private static readonly bool HasTerminal = !OperatingSystem.IsWindows() && CanOpenTerminal();
+
+    /// <summary>
+    /// A terminal sends Ctrl+C to its whole foreground process group, in which a program would get no shutdown grace. Without a
+    /// terminal, programs stay in the worker's group, so that a supervisor can kill them with it.
+    /// </summary>
+    public static bool SharesProcessGroup(bool usesTerminal) => !OperatingSystem.IsWindows() && (usesTerminal || !HasTerminal);
 
     /// <summary>Returns the encoding of a new console on Windows.</summary>
     public static Encoding GetConsoleEncoding() => CodePagesEncodingProvider.Instance.GetEncoding(GetOEMCP()) ?? Encoding.UTF8;
@@ -39,15 +45,16 @@ internal static partial class ProgramStarter
             start.StandardErrorEncoding = GetConsoleEncoding();
             start.StandardOutputEncoding = start.RedirectStandardOutput ? start.StandardErrorEncoding : null;
         }
+        else if (!SharesProcessGroup(usesTerminal))
+        {
+            // A detached process leads a new session, and inherits no standard stream by default.
+            start.StartDetached = true;
+            start.StandardOutputHandle = start.RedirectStandardOutput ? null : Console.OpenStandardOutputHandle();
+        }
 
         lock (Gate)
         {
             using SafeHandle input = openInput();
-            if (!OperatingSystem.IsWindows() && !SharesProcessGroup(usesTerminal))
-            {
-                return SupervisedProcess.StartInSession(start, input);
-            }
-
             start.StandardInputHandle = new SafeFileHandle(input.DangerousGetHandle(), ownsHandle: false);
             return SupervisedProcess.Start(start);
         }
@@ -88,6 +95,19 @@ internal static partial class ProgramStarter
         finally
         {
             File.Delete(path);
+        }
+    }
+
+    private static bool CanOpenTerminal()
+    {
+        try
+        {
+            File.OpenHandle("/dev/tty", share: FileShare.ReadWrite).Dispose();
+            return true;
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            return false;
         }
     }
 

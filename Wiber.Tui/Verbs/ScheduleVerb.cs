@@ -127,7 +127,6 @@ internal static class ScheduleVerb
                 TimeZone = given.GetValue(zone) ?? TimeZoneInfo.Local.Id,
                 Missed = Enum.Parse<MissedRuns>(given.GetValue(missed) ?? "once", ignoreCase: true),
                 OwnSkipIfUnfinished = given.GetResult(skip) is { Implicit: false } ? given.GetValue(skip) : null,
-                IsForQueue = isForQueue,
                 Paused = given.GetValue(paused),
                 Replace = given.GetValue(force),
             };

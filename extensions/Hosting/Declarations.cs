@@ -160,7 +160,6 @@ internal sealed class DeclarationService(
             TimeZone = schedule.Options.TimeZone,
             Missed = schedule.Options.Missed,
             OwnSkipIfUnfinished = schedule.Options.OwnSkipIfUnfinished,
-            IsForQueue = true,
 
             // A deploy neither pauses nor resumes an existing schedule.
             Paused = schedule.Options.Paused && before is null,

@@ -51,6 +51,7 @@ return args switch
     ["archive-restart", .. var rest] => await ArchiveRestartTrial.RunAsync(megabytes: Number(rest, 10_000)),
     ["partition-reads", .. var rest] => await PartitionReadsTrial.RunAsync(batchMessages: Math.Min(Number(rest, 10), 1_000)),
     ["compaction", .. var rest] => await CompactionTrial.RunAsync(keys: Number(rest, 10_000_000)),
+    ["moved-keys", .. var rest] => await MovedKeysTrial.RunAsync(keys: Number(rest, 30_000)),
     ["counter", .. var rest] => await new CounterTrial().RunAsync(rounds: Number(rest, 20)),
     ["transfers", .. var rest] =>
         await TransfersTrial.RunAsync(seconds: Number([.. rest.Take(1)], 120), commitsHalfway: rest is [_, "--tear"]),
@@ -149,6 +150,8 @@ static int Usage()
                                  of one, and 4 bytes read per byte delivered (Linux)
           compaction [KEYS]      KEYS (10,000,000) written twice to a compacted topic: memory and CPU time per message are
                                  within 1.5 times those of a tenth of the keys
+          moved-keys [KEYS]      tombstones for KEYS (30,000) keys whose values are in other partitions: at least half the rate of
+                                 plain keyed writes
           counter [ROUNDS]       ROUNDS (20) times, eight writers increment one key 50 times each while the leader is killed:
                                  the count is exact, and the conditional publishes and reads are linearizable
           transfers [SECONDS] [--tear]

@@ -5,7 +5,7 @@ namespace Wiber.Client.Api.Groups;
 /// <param name="WaitsForRun">Whether the new jobs wait until the others of that run have ended.</param>
 internal sealed record ParentJob(string Name, bool WaitsForRun)
 {
-    public string Query => $"?{(WaitsForRun ? "after" : "parent")}={Uri.EscapeDataString(Name)}";
+    public string Parameter => $"{(WaitsForRun ? "after" : "parent")}={Uri.EscapeDataString(Name)}";
 
     public static string NameOf(string queue, string? id) => $"{queue}/{id}";
 

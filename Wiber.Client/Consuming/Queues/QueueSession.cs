@@ -159,7 +159,7 @@ internal sealed class QueueSession
         LeaseRequest request = CreateRequest() with { Acknowledged = JobReporter.ToRanges(done) };
         long sentAt = Time.GetTimestamp();
         LeaseResponse response = await Timer.ConfirmAsync(
-            () => _client.StoreOutputsAsync(_requests.Group, _requests.Member, request, outputs, Ended)).ConfigureAwait(false);
+            () => _client.LeaseAsync(_requests.Group, _requests.Member, request with { Outputs = outputs }, cancellationToken: Ended)).ConfigureAwait(false);
         _buffer.RecordRoundTrip(Time.GetElapsedTime(sentAt));
         return response;
     }

@@ -130,7 +130,7 @@ internal sealed partial class Call
 
     private CallStep Reject(Attempt attempt, WiberApiException error)
     {
-        if (error.Code == "invalid_message" && Request.JsonBody?.Invoke() is { } body)
+        if (error.Code == WiberErrorCodes.InvalidMessage && attempt.Origin is { AppliesAllRules: false } && Request.JsonBody?.Invoke() is { } body)
         {
             Request = Request with { Body = body.Bytes, ContentType = body.ContentType, JsonBody = null, LeaderWait = TimeSpan.Zero };
             return new CallStep();

@@ -81,6 +81,9 @@ internal sealed class LogProposer(
     public Task<ApplyOutcome> ProposeAsync(BrokerCommand command, Caller caller) =>
         _fence.RunAsync(command, () => AdmitAndAppendAsync(command, caller));
 
+    /// <summary>Appends the deletions of a write's clean-up together. The write was admitted, so its caller needs no right to them.</summary>
+    public Task<AppendResult> ProposeCleanUpAsync(DeleteMessage[] deletions) => AppendAsync(Array.ConvertAll(deletions, Encode));
+
     /// <summary>Repeats a command until it is complete, so that other entries are applied between its parts.</summary>
     /// <inheritdoc cref="ProposeAsync(BrokerCommand, Caller)"/>
     public async Task<GroupOutcome> CompleteAsync(GroupCommand command, HttpRequest request)

@@ -1,7 +1,7 @@
-using Wiber.Client;
+using System.Text.Json;
 using Wiber.Client.Api;
-using Wiber.Client.Configuration;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
@@ -12,7 +12,6 @@ using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Problem = Wiber.Node.Api.Problems.Problem;
-using PublishAnswer = Wiber.Client.Api.PublishAnswer;
 using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Connections;
@@ -22,24 +21,15 @@ namespace Wiber.Node.Api.Connections;
 /// majority, whatever acks the topic has.
 /// </summary>
 internal sealed class RelayPublisher(
-    ClusterConfig clusterConfig, ReplicaLoop loop, Leadership leadership, NodeLimits limits, PeerNetwork network,
-    TopicResolver topics, Publisher publisher, ReadGate gate) : IDisposable
+    ReplicaLoop loop, Leadership leadership, NodeLimits limits, PeerNetwork network, TopicResolver topics, Publisher publisher, ReadGate gate,
+    LeaderForwarder forwarder)
 {
-    private static readonly TimeSpan ForwardTimeout = TimeSpan.FromSeconds(5);
-
-    // Who asks shows a token; this node has none of its own. Most nodes never forward, and start faster without.
-    private readonly Lazy<WiberClient> _others = new(
-        () => new WiberClient(
-            clusterConfig.WithoutId(),
-            new WiberClientOptions { Token = "", Proxy = "", UsesShellRemedies = true }.WithIdleTimeout(ForwardTimeout)));
-
     /// <summary>Stores a message.</summary>
     /// <param name="topic">Its topic.</param>
     /// <param name="message">The message, with an id.</param>
     /// <param name="sender">The client, whose token is passed on to the leader.</param>
     /// <param name="cancellationToken">Ends the waiting for the leader.</param>
     /// <exception cref="ProblemException">It was not stored, or that is not known.</exception>
-    /// <exception cref="WiberApiException">The leader says so.</exception>
     public async Task<RelayOutcome> PublishAsync(
         string topic, OutgoingMessage message, SessionAccess sender, CancellationToken cancellationToken)
     {
@@ -56,18 +46,9 @@ internal sealed class RelayPublisher(
         }
 
         using LimitUse use = limits.OpenForwarded(sender.Caller);
-        WiberClient client = sender.Token is { } token ? _others.Value.WithToken(token) : _others.Value;
-        PublishAnswer answer = await client.PublishAsync(
-            topic, message with { KeepFirst = true }, Acks.Quorum, cancellationToken: cancellationToken);
-        return new RelayOutcome(answer.Duplicate, IsForwarded: true);
-    }
-
-    public void Dispose()
-    {
-        if (_others.IsValueCreated)
-        {
-            _others.Value.Dispose();
-        }
+        string path = $"/v1/topics/{Uri.EscapeDataString(topic)}/messages?acks=quorum&keepFirst=true";
+        byte[] response = await forwarder.PostAsync(path, PublishBody.Of(message).Bytes, sender.Token, cancellationToken);
+        return new RelayOutcome(JsonSerializer.Deserialize(response, WiberJsonContext.Default.PublishAnswer)!.Duplicate, IsForwarded: true);
     }
 
     /// <summary>Stores it here and tells whether it was there before; nothing if another node leads, or took over.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net;
+using System.Text.Json;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
 using Wiber.Node.Api.Json;
@@ -95,6 +96,42 @@ internal sealed class LeaderExchange : IDisposable
                 exception.GetBaseException() is OtherClusterException ? OtherCluster(target)
                 : body is { MayBeWhole: true } && !IsRead(request) ? OutcomeUnknown(target)
                 : NotReached(target.Address));
+        }
+    }
+
+    /// <summary>Sends a JSON request that this node makes for a client of another protocol, and returns the response body.</summary>
+    /// <exception cref="ProblemException">The target rejected the request, or did not respond.</exception>
+    public async Task<byte[]> PostAsync(
+        ForwardTarget target, string pathAndQuery, ReadOnlyMemory<byte> json, string? token, CancellationToken replaced, CancellationToken aborted)
+    {
+        await using var watch = new ForwardWatch(Checks, target.Address, aborted);
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(watch.Token);
+        using CancellationTokenRegistration shortening = replaced.Register(() => waiting.CancelAfter(ReplacedTime));
+        using var request = new HttpRequestMessage(HttpMethod.Post, JsonText.BaseAddress(target.Address) + pathAndQuery)
+        {
+            Content = new ReadOnlyMemoryContent(json) { Headers = { ContentType = new(JsonAnswer.ContentType) } },
+            Headers = { Authorization = token is null ? null : new("Bearer", token) },
+        };
+        request.Headers.TryAddWithoutValidation(ClusterGate.IdHeader, target.ClusterId is { } id ? [id] : []);
+        request.Headers.Add(ForwardRule.ForwardedBy, _self);
+        try
+        {
+            using HttpResponseMessage response = await _http.SendAsync(request, waiting.Token);
+            byte[] body = await response.Content.ReadAsByteArrayAsync(waiting.Token);
+            if (response.IsSuccessStatusCode)
+            {
+                return body;
+            }
+
+            var problem = JsonSerializer.Deserialize(body, Client.Api.WiberJsonContext.Default.Problem);
+            throw new ProblemException(problem is { Code: { } code, Detail: { } detail } ? new((int)response.StatusCode, code, detail) : OutcomeUnknown(target));
+        }
+        catch (Exception exception) when (exception is HttpRequestException or IOException or OperationCanceledException or JsonException)
+        {
+            aborted.ThrowIfCancellationRequested();
+            bool isUnsent = exception is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError }
+                || exception.GetBaseException() is OtherClusterException;
+            throw new ProblemException(isUnsent ? NotReached(target.Address) : OutcomeUnknown(target));
         }
     }
 

@@ -26,6 +26,7 @@ internal sealed class LeaderForwarder(
     private static readonly TimeSpan NextLeaderTime = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan StatusPoll = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(50);
 
     // Most nodes never forward, and start faster without.
     private readonly Lazy<LeaderExchange> _exchange = new(() =>
@@ -34,6 +35,33 @@ internal sealed class LeaderForwarder(
     /// <summary>An endpoint whose requests, or some of them, only the leader can answer.</summary>
     public RequestDelegate ToLeader(RequestDelegate handle) => context =>
         ForwardRule.IsForwarded(context.Request) ? HandleAsync(context, handle) : handle(context);
+
+    /// <summary>Sends an idempotent request to the leader, for a protocol that has no redirect. It retries during an election.</summary>
+    /// <exception cref="ProblemException">The request was rejected, or no leader confirmed it in time.</exception>
+    public async Task<byte[]> PostAsync(string pathAndQuery, ReadOnlyMemory<byte> json, string? token, CancellationToken aborted)
+    {
+        long deadline = Environment.TickCount64 + (long)NextLeaderTime.TotalMilliseconds;
+        Problem? unknown = null;
+        while (true)
+        {
+            try
+            {
+                (ForwardTarget leader, CancellationToken replaced) = await FindLeaderAsync(asked: null, aborted);
+                return await _exchange.Value.PostAsync(leader, pathAndQuery, json, token, replaced, aborted);
+            }
+            catch (ProblemException error) when (error.Problem.Code
+                is WiberErrorCodes.NotLeader or WiberErrorCodes.NoLeader or WiberErrorCodes.NotReady or WiberErrorCodes.OutcomeUnknown)
+            {
+                unknown ??= error.Problem.Code == WiberErrorCodes.OutcomeUnknown ? error.Problem : null;
+                if (Environment.TickCount64 >= deadline)
+                {
+                    throw new ProblemException(unknown ?? (error.Problem.Code == WiberErrorCodes.NotLeader ? Problem.NoLeader() : error.Problem));
+                }
+            }
+
+            await Task.Delay(RetryBackoff, aborted);
+        }
+    }
 
     /// <summary>Creates a forwarder that shares this one's connections.</summary>
     public MemberForwarder ToMembers() => new(
@@ -79,34 +107,34 @@ internal sealed class LeaderForwarder(
 
     private async Task ForwardAsync(HttpContext context)
     {
-        NodeId? asked = null;
+        string? asked = null;
         for (int i = 0; i < LeadersMax; i++)
         {
-            NodeId leader = await FindLeaderAsync(asked, context.RequestAborted);
-            Uri address = leadership.ClientUri(leader) ?? throw new ProblemException(Problem.NoLeader());
-            CancellationToken changed = loop.LeaderChanged;
-            CancellationToken replaced = loop.Status.Leader == leader ? changed : new CancellationToken(canceled: true);
-            if (await _exchange.Value.TryAskAsync(context, new ForwardTarget(leader.Value, address, cluster.Id), replaced))
+            (ForwardTarget leader, CancellationToken replaced) = await FindLeaderAsync(asked, context.RequestAborted);
+            if (await _exchange.Value.TryAskAsync(context, leader, replaced))
             {
                 return;
             }
 
-            asked = leader;
+            asked = leader.Id;
         }
 
         throw new ProblemException(LeaderExchange.LeaderChanged);
     }
 
-    /// <summary>The leader; after one that says that it does not lead, the next one.</summary>
+    /// <summary>Returns a leader other than <paramref name="asked"/>, and a token that is canceled when it is replaced.</summary>
     /// <exception cref="ProblemException">There is none, or this node is cut off from it.</exception>
-    private async Task<NodeId> FindLeaderAsync(NodeId? asked, CancellationToken aborted)
+    private async Task<(ForwardTarget Leader, CancellationToken Replaced)> FindLeaderAsync(string? asked, CancellationToken aborted)
     {
         long deadline = Environment.TickCount64 + (asked is null ? 0 : (long)NextLeaderTime.TotalMilliseconds);
         while (true)
         {
-            if (loop.Status.Leader is { } leader && leader != asked && !network.Isolation.IsFrom(leader))
+            if (loop.Status.Leader is { } leader && leader.Value != asked && !network.Isolation.IsFrom(leader))
             {
-                return leader;
+                Uri address = leadership.ClientUri(leader) ?? throw new ProblemException(Problem.NoLeader());
+                CancellationToken changed = loop.LeaderChanged;
+                CancellationToken replaced = loop.Status.Leader == leader ? changed : new CancellationToken(canceled: true);
+                return (new ForwardTarget(leader.Value, address, cluster.Id), replaced);
             }
 
             if (Environment.TickCount64 >= deadline)

@@ -22,21 +22,20 @@ namespace Wiber.Node.Api.Jobs;
 /// </summary>
 internal sealed class QueuesEndpoint(
     MessageBroker broker, Leadership leadership, QueueStepRunner steps, ReadGate gate, TopicChanges topics,
-    PublishEndpoint publish, ClockSynchronizer clocks)
+    QueueResolver queues, PublishEndpoint publish, ClockSynchronizer clocks)
 {
     public async Task HandleDescribeAsync(HttpContext context) => await WriteAsync(context, await FindAsync(context));
 
     public async Task HandleStartAsync(HttpContext context)
     {
         Query.AllowOnly(context.Request, "parent", "after", "partition", "keepFirst");
-        Caller.Of(context.Request).Require(ClientAction.DescribeGroup, GroupPath.Group(context));
-        QueueDescription queue = await FindAsync(context);
-        if (broker.Jobs.FindPolicy(queue.Queue) is null)
-        {
-            throw new ProblemException(QueueRules.NoPolicy(broker, Caller.Of(context.Request), queue.Queue));
-        }
 
-        await publish.StartJobsAsync(context, queue, FindParent(context));
+        // The response to an error is cleared first.
+        context.Response.OnStarting(() => Task.FromResult(context.Response.Headers.TryAdd(WiberHeaders.AllRules, "true")));
+        string queue = GroupPath.Group(context);
+        await leadership.RequireAsync(context.Request);
+        string topic = await queues.FindTopicAsync(Caller.Of(context.Request), queue, context.RequestAborted);
+        await publish.StartJobsAsync(context, queue, topic, FindParent(context));
     }
 
     public Task HandleDeclareAsync(HttpContext context)

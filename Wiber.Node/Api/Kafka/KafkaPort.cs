@@ -76,7 +76,6 @@ internal sealed class KafkaPort : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _coordinator.DisposeAsync();
-        _metadata.Dispose();
         _forwarder.Dispose();
     }
 

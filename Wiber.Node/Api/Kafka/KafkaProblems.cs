@@ -34,8 +34,6 @@ internal static class KafkaProblems
         _ => Of(problem),
     };
 
-    public static KafkaError Of(WiberApiException exception) => Of(exception.Code);
-
     /// <summary>What became of a batch.</summary>
     public static KafkaError Of(in ProposalResult result) => result switch
     {

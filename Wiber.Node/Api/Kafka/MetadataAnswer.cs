@@ -1,8 +1,9 @@
-using Wiber.Client;
+using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
@@ -18,8 +19,8 @@ namespace Wiber.Node.Api.Kafka;
 /// A missing topic is created if both the client and the cluster's configuration allow that.
 /// </summary>
 internal sealed class MetadataAnswer(
-    ClusterConfig clusterConfig, LiveSettings settings, MessageBroker broker, ReplicaLoop loop, Applier applier,
-    AdmissionControl admission, KafkaCluster cluster, TopicResolver resolver, ILogger logger) : IDisposable
+    ClusterConfig clusterConfig, LiveSettings settings, MessageBroker broker, ReplicaLoop loop, Applier applier, LeaderForwarder forwarder,
+    AdmissionControl admission, KafkaCluster cluster, TopicResolver resolver, ILogger logger)
 {
     /// <summary>The operations on a topic: read, write, create, delete, alter, describe, and both on configs.</summary>
     private const int TopicOperations = 3576;
@@ -31,12 +32,6 @@ internal sealed class MetadataAnswer(
     /// <summary>Tools probe for these topics, and would take an empty one for Kafka's own.</summary>
     private static readonly string[] InternalTopics =
         ["__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata"];
-
-    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(5);
-
-    // Most nodes never ask the leader to make a topic, and start faster without.
-    private readonly Lazy<WiberClient> _leader = new(
-        () => new WiberClient(clusterConfig.WithoutId(), new WiberClientOptions { CallTimeout = LeaderTimeout, Token = "", Proxy = "" }));
 
     private long _limitLogDueMs;
 
@@ -111,14 +106,6 @@ internal sealed class MetadataAnswer(
             ClusterAuthorizedOperations = request.IncludeClusterAuthorizedOperations ? OperationsOnCluster(call) : int.MinValue,
         });
 
-    public void Dispose()
-    {
-        if (_leader.IsValueCreated)
-        {
-            _leader.Value.Dispose();
-        }
-    }
-
     private static int OperationsOnCluster(KafkaCall call) =>
         call.OperationsOn(ResourceKind.Cluster, AccessRule.Wildcard, ClusterOperations);
 
@@ -170,10 +157,6 @@ internal sealed class MetadataAnswer(
         {
             error = ReportLimit(KafkaProblems.Of(exception.Problem), name, exception.Problem.Detail);
         }
-        catch (WiberApiException exception)
-        {
-            error = ReportLimit(KafkaProblems.Of(exception), name, exception.Detail);
-        }
 
         // librdkafka retries only this error in metadata. After any other, it fails the topic's messages.
         error = error is KafkaError.NotLeaderOrFollower or KafkaError.RequestTimedOut or KafkaError.NotEnoughReplicas
@@ -211,8 +194,8 @@ internal sealed class MetadataAnswer(
             return await resolver.FindAsync(name, call.Access.Caller);
         }
 
-        WiberClient client = call.Access.Token is { } token ? _leader.Value.WithToken(token) : _leader.Value;
-        await client.CreateTopicAsync(new NewTopic { Topic = name }, call.Ended);
+        byte[] request = JsonSerializer.SerializeToUtf8Bytes(new NewTopic { Topic = name }, WiberJsonContext.Default.NewTopic);
+        await forwarder.PostAsync("/v1/topics", request, call.Access.Token, call.Ended);
         return broker.FindTopic(name);
     }
 

@@ -17,9 +17,9 @@ internal static class BatchAnswer
         IReadOnlyList<ApplyOutcome> outcomes = result.Outcomes;
         var conflicts = new IdConflicts();
         List<int>[] positions = [.. Enumerable.Range(0, outcomes.Count).Select(part => FindConflicts(result, part, conflicts))];
-        if (!keepsFirst)
+        if (!keepsFirst && PublishProblems.Of(conflicts, WriteAll) is { } conflict)
         {
-            PublishProblems.RequireNoConflict(conflicts, WriteAll);
+            throw new ProblemException(conflict);
         }
 
         return JsonAnswer.WriteAsync(context.Response, json =>

@@ -7,6 +7,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.StateMachine;
 using Problem = Wiber.Node.Api.Problems.Problem;
+using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Publishing;
 
@@ -18,7 +19,7 @@ internal static class EncodedPublish
 {
     /// <summary>Validates a body and adds its messages to a request.</summary>
     /// <exception cref="ProblemException">The body is invalid, or a message exceeds a limit.</exception>
-    public static void Read(ReadOnlySpan<byte> body, RoutedBatch batch)
+    public static void Read(ReadOnlySpan<byte> body, RoutedBatch batch, string? queue = null)
     {
         if (!BatchFrame.TryRead(ref body, out ReadOnlySpan<byte> encoded, out _, out string fault))
         {
@@ -31,7 +32,8 @@ internal static class EncodedPublish
         }
 
         MessageBatchReader.TryOpen(encoded, out MessageBatchReader reader, out _);
-        if (!body.IsEmpty || !Ascii.Equals(reader.Topic, batch.Topic) || reader.ProducerId != 0 || reader.Partition != 0)
+        bool namesTarget = Ascii.Equals(reader.Topic, batch.Topic) || Ascii.Equals(reader.Topic, queue);
+        if (!body.IsEmpty || !namesTarget || reader.ProducerId != 0 || reader.Partition != 0)
         {
             throw new ProblemException(Problem.InvalidMessage(
                 $"the body must be one batch for topic \"{batch.Topic}\" with partition 0 and producer id 0; "
@@ -46,6 +48,33 @@ internal static class EncodedPublish
                 throw MessageJsonReader.Refused(batch, error);
             }
         }
+    }
+
+    /// <summary>Validates and routes the message of a <see cref="PublishFrame"/>.</summary>
+    /// <exception cref="ProblemException">The batch is not one valid message.</exception>
+    public static RoutedBatch ReadFrame(MessageRouter router, TopicDescription topic, ReadOnlySpan<byte> encoded, in PublishFrameRequest header)
+    {
+        if (!MessageBatchValidator.TryValidate(encoded, out MessageBatchProblem problem))
+        {
+            throw new ProblemException(PublishProblems.Of(problem with { Position = MessageBatchProblem.WholeBatch }, topic.Config.MessageBytesMax));
+        }
+
+        MessageBatchReader.TryOpen(encoded, out MessageBatchReader reader, out _);
+        if (reader.Count != 1 || reader.ChosenOutOf > 0)
+        {
+            throw new ProblemException(Problem.InvalidMessage(
+                $"the batch in a publish frame must contain exactly one message (this one has {reader.Count}), "
+                + "and must not be copied from the response to a filtered fetch; encode each message as a new batch"));
+        }
+
+        PublishProblems.RequireOwnNumber(reader);
+        (ulong, ulong)? identity = reader.ProducerId == 0 ? null : (reader.ProducerId, reader.Sequence);
+        RoutedBatch batch = router.Begin(topic, header.HasPartition ? reader.Partition : null, identity, holdsJobs: header.IsJob);
+        batch.Expect(1, encoded.Length);
+        reader.MoveNext();
+        return batch.TryAddCurrent(reader, out MessageBatchError error)
+            ? batch
+            : throw new ProblemException(PublishProblems.Of(new MessageBatchProblem(error, MessageBatchProblem.WholeBatch), batch.PayloadBytesMax));
     }
 
     /// <summary>Whether the messages of each batch have consecutive offsets, and ids that a client can derive.</summary>

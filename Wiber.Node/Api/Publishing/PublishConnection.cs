@@ -9,6 +9,7 @@ using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Jobs;
+using Wiber.Node.Api.Jobs.Delayed;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Watching;
@@ -16,16 +17,14 @@ using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using WiberHeaders = Wiber.Client.Api.WiberHeaders;
 
 namespace Wiber.Node.Api.Publishing;
 
 /// <summary>
 /// <c>GET /v1/publish</c> with <c>Upgrade: wiber-publish</c>: single messages over one connection, see <see cref="PublishFrame"/>.
 /// </summary>
-internal sealed class PublishConnectionEndpoint(
-    ReplicaLoop loop, Leadership leadership, LogProposer proposer, AdmissionControl admission, TopicResolver topics,
-    NodeLimits limits, FatalErrors fatal, Publisher publisher, PipelinedStarts starts, RequestKind kind, FaultEffects faults,
-    CancellationToken stopping)
+internal sealed class PublishConnectionEndpoint(IServiceProvider services, RequestKind kind, FaultEffects faults, CancellationToken stopping)
 {
     public async Task HandleAsync(HttpContext context)
     {
@@ -44,14 +43,13 @@ internal sealed class PublishConnectionEndpoint(
         context.Response.Headers.Upgrade = PublishFrame.Protocol;
         context.Response.Headers[PublishFrame.TraceHeader] = "true";
         context.Response.Headers[PublishFrame.JobsHeader] = "true";
+        context.Response.Headers[WiberHeaders.AllRules] = "true";
         Stream stream = await upgrade.UpgradeAsync();
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping);
 
         // A redirect to the leader must not name the path of the upgrade request.
         Caller caller = Caller.Of(context.Request) with { Request = null };
-        var connection = new PublishConnection(
-            loop, leadership, proposer, admission, topics, limits, fatal, publisher, starts, caller, kind,
-            new GatheredOutput(context, stream, ended.Token));
+        var connection = services.Create<PublishConnection>(caller, kind, new GatheredOutput(context, stream, ended.Token));
         try
         {
             await connection.RunAsync(stream, faults, ended.Token);
@@ -69,8 +67,8 @@ internal sealed class PublishConnectionEndpoint(
 /// </summary>
 internal sealed class PublishConnection(
     ReplicaLoop loop, Leadership leadership, LogProposer proposer, AdmissionControl admission, TopicResolver topics,
-    NodeLimits limits, FatalErrors fatal, Publisher publisher, PipelinedStarts starts, Caller caller, RequestKind kind,
-    GatheredOutput output)
+    NodeLimits limits, FatalErrors fatal, Publisher publisher, QueueResolver queues, DelayedMessages delayed, Caller caller,
+    RequestKind kind, GatheredOutput output)
 {
     private const int InputBytes = 16 * 1024;
 
@@ -136,26 +134,12 @@ internal sealed class PublishConnection(
         PublishFrame.WriteProblem(target, number, problem.Status, problem.RetryAfterSeconds, document.WrittenSpan);
     }
 
-    /// <summary>Returns the size of the payload.</summary>
-    /// <exception cref="ProblemException">The batch is not one valid message.</exception>
-    internal static int Validate(ReadOnlySpan<byte> batch, TopicDescription topic)
+    /// <summary>A frame has no fields for these results, so they are problem details, as on the routes.</summary>
+    private static Problem DescribeConflict(MessageResult stored, string id)
     {
-        if (!MessageBatchValidator.TryValidate(batch, out MessageBatchProblem problem, out int payloadBytes))
-        {
-            throw new ProblemException(
-                PublishProblems.Of(problem with { Position = MessageBatchProblem.WholeBatch }, topic.Config.MessageBytesMax));
-        }
-
-        MessageBatchReader.TryOpen(batch, out MessageBatchReader reader, out _);
-        if (reader.Count != 1 || reader.ChosenOutOf > 0)
-        {
-            throw new ProblemException(Problem.InvalidMessage(
-                $"the batch in a publish frame must contain exactly one message (this one has {reader.Count}), "
-                + "and must not be copied from the response to a filtered fetch; encode each message as a new batch"));
-        }
-
-        PublishProblems.RequireOwnNumber(reader);
-        return payloadBytes;
+        var conflicts = new IdConflicts();
+        conflicts.Add(id, stored.IsNotQueued);
+        return PublishProblems.Of(conflicts, json => PublishResponse.WriteOne(json, stored, id))!;
     }
 
     private void Publish(IReadOnlyList<PipelinedRequest> requests, CancellationToken ended)
@@ -165,7 +149,7 @@ internal sealed class PublishConnection(
         foreach (PipelinedRequest request in requests)
         {
             // Before the topic is looked up, so that no error reveals anything about another token's topic.
-            if (!caller.May(ClientAction.Publish, request.Topic)
+            if (!request.Header.IsJob && !caller.May(ClientAction.Publish, request.Topic)
                 && admission.Admit(new Operation(caller, ClientAction.Publish, request.Topic)) is { } denied)
             {
                 Refuse(request.Header.Number, denied, null);
@@ -176,9 +160,14 @@ internal sealed class PublishConnection(
             }
             else if (isLeader && _later.IsCompleted && TryFindTopic(request) is { } topic)
             {
-                if (TryAdmit(request, topic, held) is { } message)
+                try
                 {
-                    proposals.Add(message);
+                    proposals.Add(Admit(request, topic, Decode(request, topic), held));
+                }
+                catch (ProblemException exception)
+                {
+                    held.Dispose();
+                    Refuse(request.Header.Number, exception.Problem, null);
                 }
             }
             else
@@ -196,28 +185,21 @@ internal sealed class PublishConnection(
     }
 
     private TopicDescription? TryFindTopic(PipelinedRequest request) =>
-        request.Header.IsJob ? starts.TryFindTopic(caller, request.Topic, request.Batch) : topics.TryFind(request.Topic);
+        request.Header.IsJob ? queues.TryFindTopic(caller, request.Topic) : topics.TryFind(request.Topic);
 
-    private PipelinedMessage? TryAdmit(PipelinedRequest request, TopicDescription topic, LimitUse held)
+    private RoutedBatch Decode(PipelinedRequest request, TopicDescription topic) =>
+        EncodedPublish.ReadFrame(publisher.Context.Router, topic, request.Batch, request.Header);
+
+    private PipelinedMessage Admit(PipelinedRequest request, TopicDescription topic, RoutedBatch batch, LimitUse held)
     {
-        try
+        var write = new WriteOperation(publisher.Context, request.Header.IsJob ? WritePolicy.Jobs : WritePolicy.Default, topic, batch)
         {
-            WritePart part = publisher.Context.Router.Route(topic, request.Batch, Validate(request.Batch, topic), request.Header.HasPartition);
-            var write = new WriteOperation(publisher.Context, request.Header.IsJob ? WritePolicy.Jobs : WritePolicy.WholeBatch, part)
-            {
-                RequestedAcks = (ProposalAcks?)request.Header.Acks,
-                Queue = request.Header.IsJob ? topic.Name : null,
-            };
-            AdmittedBatch batch = publisher.Admit(caller, write)[0];
-            var use = new PipelinedUse(kind, NodeActivities.StartPublish(kind, request.Topic, request.Header.Trace), held);
-            return new PipelinedMessage(this, request.Header.Number, write, batch, use);
-        }
-        catch (ProblemException exception)
-        {
-            held.Dispose();
-            Refuse(request.Header.Number, exception.Problem, null);
-            return null;
-        }
+            RequestedAcks = (ProposalAcks?)request.Header.Acks,
+            Queue = request.Header.IsJob ? request.Topic : null,
+        };
+        AdmittedBatch admitted = publisher.Admit(caller, write)[0];
+        var use = new PipelinedUse(kind, NodeActivities.StartPublish(kind, request.Topic, request.Header.Trace), held, write.DeferDelivery());
+        return new PipelinedMessage(this, request.Header.Number, write, admitted, use);
     }
 
     /// <summary>Publishes a request that must wait for a leader, for its topic, or for an earlier request.</summary>
@@ -229,14 +211,15 @@ internal sealed class PublishConnection(
         {
             await leadership.WaitAsync((ulong)request.Header.LeaderWaitMs, ended);
             leadership.Require(null);
-            TopicDescription topic = request.Header.IsJob
-                ? await starts.FindTopicAsync(caller, request.Topic, request.Frame.AsMemory(request.BatchStart), ended)
-                : await topics.FindAsync(request.Topic, caller);
-            if (TryAdmit(request, topic, held) is { } message)
+            string name = request.Header.IsJob ? await queues.FindTopicAsync(caller, request.Topic, ended) : request.Topic;
+            TopicDescription topic = await topics.FindAsync(name, caller);
+            RoutedBatch batch = Decode(request, topic);
+            if (request.Header.IsJob)
             {
-                proposer.ProposeEach([message]);
+                await delayed.AdoptOriginalsAsync(caller, topic, batch, ended);
             }
 
+            proposer.ProposeEach([Admit(request, topic, batch, held)]);
             output.Flush();
             return;
         }
@@ -297,11 +280,11 @@ internal sealed class PublishConnection(
             return;
         }
 
-        MessageResult stored = result.Describe(default);
-        if (stored.IsNotQueued)
+        MessagePart part = message.Write.Routed!.Places[0];
+        MessageResult stored = result.Describe(part);
+        if (stored.IsNotQueued || message.Write.HasDelayedPart)
         {
-            // The client repeats the start on the queue's route, which returns the result.
-            Refuse(message.Number, new(StatusCodes.Status409Conflict, WiberErrorCodes.IdConflict, IdConflicts.DescribeNotQueued("of the job")), message);
+            Refuse(message.Number, DescribeConflict(stored, result.FindId(part)), message);
             return;
         }
 
@@ -345,6 +328,7 @@ internal sealed class PipelinedMessage(
     {
         use.Kind.Note(status, Stopwatch.GetTimestamp() - Arrived);
         use.Held.Dispose();
+        use.Deferral?.Dispose();
         NodeActivities.NoteStatus(use.Span, status);
         use.Span?.Dispose();
     }
@@ -363,4 +347,5 @@ internal sealed class PipelinedMessage(
 /// <param name="Kind">Counts it.</param>
 /// <param name="Span">Its span; null if nobody wants one.</param>
 /// <param name="Held">Its memory.</param>
-internal readonly record struct PipelinedUse(RequestKind Kind, Activity? Span, LimitUse Held);
+/// <param name="Deferral">See <see cref="WriteOperation.DeferDelivery"/>.</param>
+internal readonly record struct PipelinedUse(RequestKind Kind, Activity? Span, LimitUse Held, IDisposable? Deferral);

@@ -9,7 +9,6 @@ using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Replica;
 using Problem = Wiber.Node.Api.Problems.Problem;
-using QueueDescription = Wiber.Client.Api.Groups.QueueDescription;
 using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Publishing;
@@ -37,8 +36,7 @@ internal sealed class PublishEndpoint(
     }
 
     /// <summary>Publishes to the topic of a queue. It waits for a quorum, because a job's handle is its offset.</summary>
-    public Task StartJobsAsync(HttpContext context, QueueDescription queue, JobParent? parent) =>
-        PublishAsync(context, queue.Topic, queue.Queue, parent);
+    public Task StartJobsAsync(HttpContext context, string queue, string topic, JobParent? parent) => PublishAsync(context, topic, queue, parent);
 
     private async Task PublishAsync(HttpContext context, string name, string? queue, JobParent? parent = null)
     {
@@ -63,7 +61,7 @@ internal sealed class PublishEndpoint(
         }
 
         RoutedBatch batch = publisher.Context.Router.Begin(topic, partition, identity, holdsJobs: queue is not null, parent);
-        ResponseShape shape = ReadMessages(body.Span, isEncoded, isLines, batch);
+        ResponseShape shape = ReadMessages(body.Span, isEncoded, isLines, batch, queue);
         if (parent is null)
         {
             body.ReturnBuffer();
@@ -79,7 +77,7 @@ internal sealed class PublishEndpoint(
         if (queue is not null)
         {
             policy = WritePolicy.Jobs;
-            await delayed.AdoptOriginalsAsync(context, topic, batch);
+            await delayed.AdoptOriginalsAsync(caller, topic, batch, context.RequestAborted);
         }
 
         var write = new WriteOperation(publisher.Context, policy, topic, batch) { RequestedAcks = acks, ExpectedOffset = expectedOffset, Queue = queue };
@@ -88,7 +86,7 @@ internal sealed class PublishEndpoint(
         {
             // Only the state machine sees the children that a parent with the same id is starting at this moment.
             RoutedBatch renamed = batch.CreateEmpty(parent with { AvoidsOtherParents = true });
-            ReadMessages(body.Span, isEncoded, isLines, renamed);
+            ReadMessages(body.Span, isEncoded, isLines, renamed, queue);
             var retry = new WriteOperation(publisher.Context, policy, topic, renamed) { Queue = queue, Earlier = result.Append };
             result = await publisher.WriteAsync(Caller.Of(request), retry);
         }
@@ -131,11 +129,11 @@ internal sealed class PublishEndpoint(
         };
     }
 
-    private static ResponseShape ReadMessages(ReadOnlySpan<byte> body, bool isEncoded, bool isLines, RoutedBatch batch)
+    private static ResponseShape ReadMessages(ReadOnlySpan<byte> body, bool isEncoded, bool isLines, RoutedBatch batch, string? queue)
     {
         if (isEncoded)
         {
-            EncodedPublish.Read(body, batch);
+            EncodedPublish.Read(body, batch, queue);
             return ResponseShape.Array;
         }
 

@@ -104,15 +104,10 @@ internal static class PublishProblems
     /// <summary>Whether a request keeps the first message of an id without an error.</summary>
     public static bool KeepsFirst(HttpRequest request) => Query.Choice(request, "keepFirst", "false", "true") == "true";
 
-    /// <exception cref="ProblemException">There is a conflict.</exception>
-    public static void RequireNoConflict(IdConflicts conflicts, Action<Utf8JsonWriter> writeResults)
-    {
-        if (conflicts.Describe("keepFirst=true") is { } detail)
-        {
-            throw new ProblemException(
-                new Problem(StatusCodes.Status409Conflict, WiberErrorCodes.IdConflict, detail) { WriteResults = writeResults });
-        }
-    }
+    /// <summary>Returns null if there is no conflict.</summary>
+    public static Problem? Of(IdConflicts conflicts, Action<Utf8JsonWriter> writeResults) => conflicts.Describe("keepFirst=true") is { } detail
+        ? new Problem(StatusCodes.Status409Conflict, WiberErrorCodes.IdConflict, detail) { WriteResults = writeResults }
+        : null;
 
     /// <summary>Why a message of a request cannot be stored.</summary>
     /// <param name="problem">What is wrong; its position is that in the request, or <see cref="MessageBatchProblem.WholeBatch"/>

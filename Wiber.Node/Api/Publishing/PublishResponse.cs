@@ -33,7 +33,11 @@ internal static class PublishResponse
             }
         }
 
-        PublishProblems.RequireNoConflict(conflicts, json => Array.ForEach(messages, each => WriteOne(json, each.Result, each.Id)));
+        if (PublishProblems.Of(conflicts, json => Array.ForEach(messages, each => WriteOne(json, each.Result, each.Id))) is { } conflict)
+        {
+            throw new ProblemException(conflict);
+        }
+
         return WriteAllAsync(response, shape, messages, (json, each) =>
         {
             WriteFields(json, each.Result, each.Id);

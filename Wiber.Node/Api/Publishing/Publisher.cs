@@ -4,6 +4,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Replica;
 
 namespace Wiber.Node.Api.Publishing;
 
@@ -13,7 +14,7 @@ namespace Wiber.Node.Api.Publishing;
 /// </summary>
 internal sealed class Publisher(WriteContext context, AdmissionControl admission, LogProposer proposer, TopicResolver topics)
 {
-    private const int DeletionsInFlightMax = 256;
+    private const int DeletionsInFlightMax = 1_024;
 
     public WriteContext Context => context;
 
@@ -98,21 +99,16 @@ internal sealed class Publisher(WriteContext context, AdmissionControl admission
         return write.Report(deletions.Count == 0 || await TryDeleteAsync(deletions));
     }
 
-    /// <summary>The admitted write has replaced these messages, so its caller needs no right to delete them.</summary>
     private async Task<bool> TryDeleteAsync(IEnumerable<DeleteMessage> deletions)
     {
-        try
+        foreach (DeleteMessage[] chunk in deletions.Chunk(DeletionsInFlightMax))
         {
-            foreach (DeleteMessage[] chunk in deletions.Chunk(DeletionsInFlightMax))
+            if ((await proposer.ProposeCleanUpAsync(chunk)).Status != ProposalStatus.Applied)
             {
-                await Task.WhenAll(chunk.Select(deletion => proposer.ProposeAsync(deletion, Caller.Cluster)));
+                return false;
             }
+        }
 
-            return true;
-        }
-        catch (ProblemException)
-        {
-            return false;
-        }
+        return true;
     }
 }

@@ -1,9 +1,7 @@
-using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
-using Wiber.Node.Raft;
 
 namespace Wiber.Node.Background.Writes;
 
@@ -27,28 +25,6 @@ internal sealed class MessageRouter(MessageBroker broker, Func<CalendarTime> cal
             Parent = parent,
             DelaysInPlace = holdsJobs,
         };
-
-    /// <summary>Copies a valid batch of one message into a log record, and adds its partition unless the client chose that.</summary>
-    public WritePart Route(TopicDescription topic, ReadOnlySpan<byte> batch, int payloadBytes, bool hasPartition)
-    {
-        int bodyBytes = batch.Length + (hasPartition ? 0 : PartitionChoice.AddedBytes);
-        byte[] record = LogEntry.AllocateRecord(bodyBytes);
-        Span<byte> body = record.AsSpan(LogRecordHeader.Bytes, bodyBytes);
-        if (hasPartition)
-        {
-            batch.CopyTo(body);
-        }
-        else
-        {
-            Invariant.Require(MessageBatchReader.TryOpen(batch, out MessageBatchReader reader, out _) && reader.MoveNext());
-            PartitionRoute route = CreateRoute(topic, partition: null, reader.ProducerId == 0 ? null : reader.Sequence);
-            MessageView message = reader.Current;
-            int partition = route.Of(message.Has(MessageFields.Key) ? message.Key : default(MessageField));
-            PartitionChoice.Write(batch, body, partition, route.Partitions);
-        }
-
-        return new WritePart(topic, new EncodedBatch(new Proposal(EntryKind.Messages, record, bodyBytes, Crc32C.Compute(body)), payloadBytes));
-    }
 
     private static Func<MessageField, int> Follow(TopicDescription topic, KeyRouter keys) => key => keys.Choose(topic.Name, topic.Config, key);
 

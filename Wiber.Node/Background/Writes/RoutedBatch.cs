@@ -22,7 +22,6 @@ internal sealed class RoutedBatch(
     /// <summary>Stands for the partition of the delayed messages, which belongs to another topic.</summary>
     private const int Waiting = -1;
 
-    private readonly Dictionary<int, int> _partOf = [];
     private readonly List<MessageBatchWriter> _parts = [];
     private readonly List<int> _partitions = [];
     private readonly List<MessagePart> _places = [];
@@ -137,7 +136,7 @@ internal sealed class RoutedBatch(
     {
         MessageView message = source.Current;
         bool hasKey = message.Has(MessageFields.Key);
-        int part = FindPart(route.Of(hasKey ? message.Key : default(MessageField)), isSpread: hasKey && route.Chosen is null);
+        int part = FindPart(route.Of(hasKey ? message.Key : default(MessageField)), isSpread: hasKey && route.Chosen is null && source.Count > 1);
         return TryCopy(source, part, out error);
     }
 
@@ -226,7 +225,7 @@ internal sealed class RoutedBatch(
 
     private int FindPart(int partition, bool isSpread = false)
     {
-        if (_partOf.TryGetValue(partition, out int part))
+        if (_partitions.IndexOf(partition) is >= 0 and var part)
         {
             return part;
         }
@@ -245,7 +244,6 @@ internal sealed class RoutedBatch(
             batch.Begin(topic, partition, producer, sequence, route.ChosenOutOf);
         }
 
-        _partOf.Add(partition, _parts.Count);
         _parts.Add(batch);
         _partitions.Add(partition);
         return _parts.Count - 1;

@@ -1,6 +1,9 @@
+using Wiber.Client.Messages;
+using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
+using Wiber.Node.Raft;
 
 namespace Wiber.Node.Broker.StateMachine;
 
@@ -34,9 +37,9 @@ internal sealed partial class MessageBroker
         // Only the log has the order of messages in different partitions.
         List<KeyPlace> ordered =
         [
-            .. latest.Select(place => (Place: place, Entry: FindCommittedEntry(topic, place)))
+            .. latest.Select(place => (Place: place, Entry: FindCommittedEntry(found!.Partitions[place.Partition], place.Offset)))
                 .Where(each => each.Entry is not null)
-                .OrderByDescending(each => each.Entry)
+                .OrderByDescending(each => each.Entry!.Value.Value)
                 .Select(each => each.Place),
         ];
         isBlocked = unstable.Exists(place => !ordered.Contains(place) || (place != ordered[0] && !place.IsTombstone));
@@ -69,12 +72,28 @@ internal sealed partial class MessageBroker
         }
     }
 
-    private ulong? FindCommittedEntry(string topic, KeyPlace place)
+    private LogIndex? FindCommittedEntry(PartitionState partition, long offset)
     {
-        var read = new TopicRead { Topic = topic, Partition = place.Partition, MessagesMax = 1, BytesMax = 1, SkipsTransactions = true };
-        return Find(read, TopicCursor.At(place.Partition, place.Offset)).Messages is [var found] && found.Offset == place.Offset
-            ? found.Entry.Index.Value
-            : null;
+        if (partition.EntryRanges.Find(offset) is { } cached)
+        {
+            return cached;
+        }
+
+        var read = new TopicRead { Topic = partition.TopicName, Partition = partition.Partition, MessagesMax = 1, BytesMax = 1, SkipsTransactions = true };
+        if (Find(read, TopicCursor.At(partition.Partition, offset)).Messages is not [var found] || found.Offset != offset)
+        {
+            return null;
+        }
+
+        // An entry is committed as a whole, and its messages have consecutive offsets unless it has duplicates.
+        LogIndex entry = found.Entry.Index;
+        if (partition.TryFindSkipped(entry, out SkippedPositions? skipped) && skipped is null
+            && MessageBatchReader.TryOpen(found.Entry.Body.Span, out MessageBatchReader batch, out _))
+        {
+            partition.EntryRanges.Add(offset - found.Position, batch.Count, entry);
+        }
+
+        return entry;
     }
 
     private List<KeyPlace> FindLatest(TopicState? topic, ReadOnlySpan<byte> key)

@@ -8,6 +8,9 @@ namespace Wiber.Node.Broker.Topics;
 // What readers, retention and the applying thread ask of a partition.
 internal sealed partial class PartitionState
 {
+    /// <summary>Only a key that is in several partitions needs it.</summary>
+    public EntryRanges EntryRanges => field ??= new();
+
     /// <summary>Which offset the partition may begin at by its topic's retention; the first offset if all may stay.</summary>
     /// <param name="config">The topic's.</param>
     /// <param name="findExpired">Gives the latest time of entries that are so many milliseconds old.</param>

@@ -1,6 +1,7 @@
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Publishing;
 using Wiber.Client.Text;
 
 namespace Wiber.Client.Importing;
@@ -84,12 +85,8 @@ internal sealed class MessageImport(string topic)
         ILineFormat format = isJson
             ? new JsonLines(Template, BinaryRemedy) { PlainRemedy = PlainRemedy }
             : new PayloadLines(Template, BinaryRemedy) { OnBlank = Queue is null ? null : Warn };
-        var sender = new LineSender(
-            (messages, token) => Queue is null
-                ? client.PublishAsync(topic, messages, Acks, Partition, token)
-                : client.PublishJobsAsync(Queue.Queue, Parent, messages, token),
-            format,
-            acknowledged)
+        PublishTarget target = Queue is null ? new(topic, Acks, Partition) : PublishTarget.Queue(Queue.Queue, Parent);
+        var sender = new LineSender((messages, token) => client.PublishAsync(target, messages, token), format, acknowledged)
         {
             Joiner = new ChunkJoiner(hasPartition: Partition is not null) { DurationMax = client.TransferDuration },
             HasParent = Parent is not null,

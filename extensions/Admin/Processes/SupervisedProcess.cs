@@ -1,6 +1,5 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using System.Runtime.InteropServices;
 
 namespace Wiber.Client.Processes;
 
@@ -15,7 +14,7 @@ internal sealed class SupervisedProcess : IDisposable
     private readonly ProcessTree _tree = new();
     private readonly string? _tag;
 
-    private SupervisedProcess(ProcessStartInfo start, SafeHandle? sessionInput, bool endsWithParent)
+    private SupervisedProcess(ProcessStartInfo start, bool endsWithParent)
     {
         PipeSignal.RestoreForPrograms();
         start.RedirectStandardError = true;
@@ -26,20 +25,12 @@ internal sealed class SupervisedProcess : IDisposable
         _tag = endsWithParent ? KillSentinel.Add(start) : null;
         try
         {
-            Process? process = null;
-            if (sessionInput is null)
+            Process process = Process.Start(start)!;
+            (Id, Error) = (process.Id, process.StandardError);
+            Output = start.RedirectStandardOutput ? process.StandardOutput : null;
+            if (start.RedirectStandardInput)
             {
-                process = Process.Start(start)!;
-                (Id, Error) = (process.Id, process.StandardError);
-                Output = start.RedirectStandardOutput ? process.StandardOutput : null;
-                if (start.RedirectStandardInput)
-                {
-                    process.StandardInput.Close();
-                }
-            }
-            else
-            {
-                (Id, Error, Output) = SessionStarter.Start(start, sessionInput);
+                process.StandardInput.Close();
             }
 
             // The ID covers a program that clears its environment.
@@ -64,17 +55,11 @@ internal sealed class SupervisedProcess : IDisposable
     /// <summary>The standard output, which its reader closes, or null if it is not redirected.</summary>
     public StreamReader? Output { get; }
 
-    /// <summary>Starts a process in this process group. If its standard input is redirected, it is empty.</summary>
+    /// <summary>Starts a process. If its standard input is redirected, it is empty.</summary>
     /// <param name="start">The program.</param>
     /// <param name="endsWithParent">False for a child that detects the end of this process, and then stops gracefully.</param>
     /// <exception cref="Win32Exception">The program cannot be started.</exception>
-    public static SupervisedProcess Start(ProcessStartInfo start, bool endsWithParent = true) =>
-        new(start, sessionInput: null, endsWithParent);
-
-    /// <summary>Starts a process in a new Unix session, with the given standard input.</summary>
-    /// <exception cref="Win32Exception">The program cannot be started.</exception>
-    public static SupervisedProcess StartInSession(ProcessStartInfo start, SafeHandle input) =>
-        new(start, input, endsWithParent: true);
+    public static SupervisedProcess Start(ProcessStartInfo start, bool endsWithParent = true) => new(start, endsWithParent);
 
     /// <summary>Waits for the exit, and calls <see cref="StopAsync"/> if the token is canceled first.</summary>
     /// <returns>Whether the process has exited by itself.</returns>
@@ -111,15 +96,10 @@ internal sealed class SupervisedProcess : IDisposable
         }
     }
 
-    private async Task<int> WaitAsync(Process? process)
+    private async Task<int> WaitAsync(Process process)
     {
         try
         {
-            if (process is null)
-            {
-                return await OwnThread.Run(() => SessionStarter.Wait(Id)).ConfigureAwait(false);
-            }
-
             await process.WaitForExitAsync().ConfigureAwait(false);
             return process.ExitCode;
         }
@@ -127,7 +107,7 @@ internal sealed class SupervisedProcess : IDisposable
         {
             // The ID will be reused.
             _tree.Guard([]);
-            process?.Dispose();
+            process.Dispose();
         }
     }
 }

@@ -11,6 +11,9 @@ internal static partial class UnixPipe
 
     private const short Readable = 1;
 
+    /// <summary>EINTR.</summary>
+    private const int Interrupted = 4;
+
     /// <summary>Returns a handle whose disposal leaves the descriptor open.</summary>
     public static SafeFileHandle Borrow(SafeHandle handle) => new(handle.DangerousGetHandle(), ownsHandle: false);
 
@@ -22,7 +25,7 @@ internal static partial class UnixPipe
     {
         var request = new PollRequest((int)reader.DangerousGetHandle(), Readable, 0);
         int ready;
-        while ((ready = Poll(ref request, 1, timeoutMs)) < 0 && Marshal.GetLastPInvokeError() == SessionStarter.ErrorInterrupted)
+        while ((ready = Poll(ref request, 1, timeoutMs)) < 0 && Marshal.GetLastPInvokeError() == Interrupted)
         {
             // A signal handler ran on this thread.
         }

@@ -70,12 +70,12 @@ public sealed class SingleMessageTests
         {
             TopicDescription topic = Topic(partitions: 5);
             var single = new MessageBatchWriter();
-            Assert.True(SingleMessage.TryEncode("t", message, Identity with { Partition = partition }, single));
-            WritePart routed = _router.Route(topic, single.Body.Span, message.Payload.Length, hasPartition: partition is not null);
+            Assert.True(EncodedBody.TryEncode("t", message, Identity with { Partition = partition }, single));
+            RoutedBatch routed = EncodedPublish.ReadFrame(_router, topic, single.Body.Span, new(1, null, partition is not null, 0));
 
             RoutedBatch batch = _router.Begin(topic, partition, (Identity.Producer, Identity.Sequence));
             MessageJsonReader.ReadDocument(PublishBody.Of(message).Bytes.Span, batch);
-            Assert.Equal(batch.Parts[0].Body.ToArray(), routed.Batch.Body.ToArray());
+            Assert.Equal(batch.Parts[0].Body.ToArray(), routed.Parts[0].Body.ToArray());
         }
     }
 
@@ -83,10 +83,10 @@ public sealed class SingleMessageTests
     public void A_binary_key_is_accepted_but_not_the_numbers_of_a_Kafka_producer()
     {
         var batch = new MessageBatchWriter();
-        Assert.True(SingleMessage.TryEncode("t", OutgoingMessage.Text("x") with { KeyBytes = new byte[] { 255 } }, Identity, batch));
-        Problem Refuse() => Assert.Throws<ProblemException>(() => Node.Api.Publishing.PublishConnection.Validate(batch.Body.Span, Topic(1))).Problem;
+        Assert.True(EncodedBody.TryEncode("t", OutgoingMessage.Text("x") with { KeyBytes = new byte[] { 255 } }, Identity, batch));
+        Problem Refuse() => Assert.Throws<ProblemException>(() => EncodedPublish.ReadFrame(_router, Topic(1), batch.Body.Span, default)).Problem;
 
-        Node.Api.Publishing.PublishConnection.Validate(batch.Body.Span, Topic(1));
+        EncodedPublish.ReadFrame(_router, Topic(1), batch.Body.Span, default);
 
         batch.Begin("t", 0, new RecordNumbers(1, 0, 0));
         batch.TryAdd(new MessageContent { Payload = "x" }, out _);
@@ -112,7 +112,7 @@ public sealed class SingleMessageTests
             OutgoingMessage.Text("x") with { Id = "" },
             OutgoingMessage.Text("x") with { Key = "\ud800" },
         ];
-        Assert.All(wrong, message => Assert.False(SingleMessage.TryEncode("t", message, Identity, new MessageBatchWriter())));
-        Assert.False(SingleMessage.TryEncode("no topic", OutgoingMessage.Text("x"), Identity, new MessageBatchWriter()));
+        Assert.All(wrong, message => Assert.False(EncodedBody.TryEncode("t", message, Identity, new MessageBatchWriter())));
+        Assert.False(EncodedBody.TryEncode("no topic", OutgoingMessage.Text("x"), Identity, new MessageBatchWriter()));
     }
 }

@@ -1,5 +1,6 @@
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Publishing;
 using Wiber.PowerShell.Messages;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;
@@ -22,12 +23,12 @@ public sealed class LoopRouterTests(SingleNode node) : IClassFixture<SingleNode>
 
         for (int i = 0; i < 4; i++)
         {
-            PublishAnswer result = await router.StartJobAsync(queue, i == 0 ? first : "x", CancellationToken.None);
+            PublishAnswer result = (await router.PublishAsync(PublishTarget.Queue(queue), [i == 0 ? first : "x"], true, CancellationToken.None))[0];
             Assert.Equal((0, i), (result.Partition, (int)result.Offset!));
         }
 
         await client.DeleteGroupAsync(queue);
-        await Assert.ThrowsAsync<WiberApiException>(() => router.StartJobAsync(queue, "x", CancellationToken.None));
+        await Assert.ThrowsAsync<WiberApiException>(() => router.PublishAsync(PublishTarget.Queue(queue), ["x"], true, CancellationToken.None));
     }
 
     [Theory]
@@ -42,7 +43,7 @@ public sealed class LoopRouterTests(SingleNode node) : IClassFixture<SingleNode>
         HashSet<ulong> producers = [];
         for (int i = 0; i < 3; i++)
         {
-            await router.PublishAsync(topic, message, null, CancellationToken.None);
+            await router.PublishAsync(new(topic), [message], true, CancellationToken.None);
             producers.Add(client.ProducerId);
         }
 

@@ -205,8 +205,11 @@ public sealed class RunTests : IClassFixture<SingleNode>, IDisposable
     public async Task A_program_in_its_own_session_is_killed_if_it_ignores_the_notification()
     {
         using SafeHandle input = ProgramStarter.Fill("leads a group\n"u8.ToArray());
-        using var program = SupervisedProcess.StartInSession(
-            new ProcessStartInfo("sh", ["-c", "trap '' TERM; kill -0 -$$ && cat >&2; sleep 60"]), input);
+        using var program = SupervisedProcess.Start(new ProcessStartInfo("sh", ["-c", "trap '' TERM; kill -0 -$$ && cat >&2; sleep 60"])
+        {
+            StartDetached = true,
+            StandardInputHandle = UnixPipe.Borrow(input),
+        });
         using StreamReader error = program.Error;
         Assert.Equal("leads a group", await error.ReadLineAsync());
 

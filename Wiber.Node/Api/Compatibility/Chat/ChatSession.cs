@@ -55,7 +55,7 @@ internal sealed class ChatSession : ClientSession
         {
             await StoreAsync(Notice($"{_name} has left the chat"), patience.Token).WaitAsync(patience.Token);
         }
-        catch (Exception exception) when (exception is ProblemException or WiberApiException or OperationCanceledException)
+        catch (Exception exception) when (exception is ProblemException or OperationCanceledException)
         {
             // A farewell is not worth more: nobody waits for it.
         }
@@ -94,7 +94,7 @@ internal sealed class ChatSession : ClientSession
         {
             await action();
         }
-        catch (Exception exception) when (exception is ProblemException or WiberApiException)
+        catch (ProblemException exception)
         {
             await AnswerAsync($"{failure}: {exception.Message}");
         }

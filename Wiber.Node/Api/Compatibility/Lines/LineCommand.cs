@@ -172,20 +172,13 @@ internal sealed class LineReader(PipeReader input, TimeSpan lineTimeout, Resourc
 /// <summary>Problems as the line protocol tells them.</summary>
 internal static class LineError
 {
-    public static string Of(Exception exception) => exception switch
-    {
-        ProblemException { Problem: { } problem } => Of(problem.Code, problem.Detail),
-        WiberApiException fromLeader => Of(fromLeader.Code, fromLeader.Message),
-        _ => throw new ArgumentException(
-            "internal error: cannot convert this exception to an error response", nameof(exception), exception),
-    };
+    public static string Of(ProblemException exception) => Of(exception.Problem.Code, exception.Problem.Detail);
 
     private static string Of(string code, string detail) => code switch
     {
         WiberErrorCodes.InvalidTopic => $"ERR {detail}",
         WiberErrorCodes.OutcomeUnknown => "ERR timeout_waiting_commit",
-        WiberErrorCodes.NoLeader or WiberErrorCodes.Overloaded or WiberErrorCodes.NotReady or WiberErrorCodes.Unreachable =>
-            "ERR unavailable",
+        WiberErrorCodes.NoLeader or WiberErrorCodes.Overloaded or WiberErrorCodes.NotReady => "ERR unavailable",
         _ => $"ERR {code} {detail.ReplaceLineEndings(" ")}",
     };
 }

@@ -64,7 +64,7 @@ internal sealed class LineSession : ClientSession
         {
             return await DoAsync(command);
         }
-        catch (Exception exception) when (exception is ProblemException or WiberApiException)
+        catch (ProblemException exception)
         {
             await AnswerAsync(LineError.Of(exception));
             return true;

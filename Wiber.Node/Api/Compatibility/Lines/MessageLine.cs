@@ -136,7 +136,6 @@ internal sealed class LinePublisher(RelayPublisher relay)
 {
     /// <summary>Stores a message on the disks of a majority and gives the line that answers.</summary>
     /// <exception cref="ProblemException">It was not stored, or that is not known.</exception>
-    /// <exception cref="WiberApiException">The leader says so.</exception>
     public async Task<string> PublishAsync(LineCommand.Publish command, SessionAccess sender, CancellationToken cancellationToken)
     {
         string id = command.Id ?? MakeId();

@@ -99,7 +99,7 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
         }
 
         HashSet<long> adopted = [];
-        JobId[] deleted = await messages.DeleteAsync(context, async () =>
+        JobId[] deleted = await messages.DeleteAsync(Caller.Of(context.Request), async () =>
         {
             StoredMessage[] pending = [.. delayed.Select(FindPending).OfType<StoredMessage>().DistinctBy(each => each.Offset)];
             if (broker.FindTopic(Topic) is { } topic && (!cancels || broker.Groups.IsOnlyReader(reader.Queue, topic.Number)))
@@ -110,7 +110,7 @@ internal sealed class DelayedJobs(MessageBroker broker, DelayedMessages messages
             }
 
             return pending.Where(each => cancels || adopted.Contains(each.Offset));
-        });
+        }, context.RequestAborted);
         return Array.FindAll(deleted, each => !adopted.Contains(each.Offset));
     }
 

@@ -44,25 +44,23 @@ internal sealed class DelayedMessages(
     /// Moves the pending messages that have the ids of new jobs into their topic. The new jobs are then duplicates, and replace no job
     /// that the queue already lists.
     /// </summary>
-    public async Task AdoptOriginalsAsync(HttpContext context, TopicDescription topic, RoutedBatch jobs)
+    public async Task AdoptOriginalsAsync(Caller caller, TopicDescription topic, RoutedBatch jobs, CancellationToken aborted)
     {
         // A new leader may not have applied the messages yet.
-        await gate.ConfirmTermAsync(context.RequestAborted);
+        await gate.ConfirmTermAsync(aborted);
         foreach ((string Id, long Offset)[] chunk
             in broker.DelayedCount == 0 ? [] : work.FindMessages(topic.Name, ReadIds(jobs)).Chunk(AdoptionsInFlightMax))
         {
             // A job keeps its time, so the move needs no right to cancel it.
-            Caller.Of(context.Request).Require(ClientAction.Publish, topic.Name);
+            caller.Require(ClientAction.Publish, topic.Name);
             await DeleteAsync(
-                context,
-                async () => (await Task.WhenAll(chunk.Select(each => AdoptAsync(each.Id, each.Offset)))).OfType<StoredMessage>(),
-                Caller.Cluster);
+                Caller.Cluster, async () => (await Task.WhenAll(chunk.Select(each => AdoptAsync(each.Id, each.Offset)))).OfType<StoredMessage>(), aborted);
         }
 
         async Task<StoredMessage?> AdoptAsync(string id, long offset) =>
             broker.FindMessage(PlannedDelivery.WaitingTopic, 0, offset) is { } pending
             && work.FindDelivery(pending, topic.Name)?.Id == id
-            && await TryStoreAsJobAsync(pending, id, topic, context.Request)
+            && await TryStoreAsJobAsync(pending, id, topic, caller.Request)
                 ? pending
                 : null;
     }
@@ -71,7 +69,7 @@ internal sealed class DelayedMessages(
     /// Stores a pending message in its topic as a delayed job. Returns false if the topic rejects it, or another message has its
     /// id.
     /// </summary>
-    public async Task<bool> TryStoreAsJobAsync(StoredMessage pending, string id, TopicDescription topic, HttpRequest request)
+    public async Task<bool> TryStoreAsJobAsync(StoredMessage pending, string id, TopicDescription topic, HttpRequest? request)
     {
         MessageHeader[] headers = pending.Open().Headers.ToArray();
         PlannedDelivery planned = PlannedDelivery.Find(headers, out int senderHeaders)!;
@@ -89,16 +87,16 @@ internal sealed class DelayedMessages(
     }
 
     /// <summary>Deletes and returns the messages that <paramref name="find"/> returns. No message is delivered in between.</summary>
-    public async Task<JobId[]> DeleteAsync(HttpContext context, Func<Task<IEnumerable<StoredMessage>>> find, Caller? deleter = null)
+    public async Task<JobId[]> DeleteAsync(Caller deleter, Func<Task<IEnumerable<StoredMessage>>> find, CancellationToken aborted)
     {
         JobId[] deleted = [];
-        using (await delays.HoldAsync(context.RequestAborted))
+        using (await delays.HoldAsync(aborted))
         {
             if (broker.FindTopic(PlannedDelivery.WaitingTopic) is { } waiting)
             {
                 deleted = [.. (await find()).Select(message => new JobId(new(waiting.Number, 0), message.Offset)).Distinct()];
                 await Task.WhenAll(deleted.Select(
-                    id => proposer.ProposeAsync(new DeleteMessage(waiting.Number, 0, id.Offset), deleter ?? Caller.Of(context.Request))));
+                    id => proposer.ProposeAsync(new DeleteMessage(waiting.Number, 0, id.Offset), deleter)));
             }
         }
 
@@ -130,11 +128,13 @@ internal sealed class DelayedMessages(
             next = null;
 
             // A hold for each page lets other topics' messages be delivered in between.
-            await DeleteAsync(context, () =>
+            await DeleteAsync(caller, ReadPage, context.RequestAborted);
+
+            Task<IEnumerable<StoredMessage>> ReadPage()
             {
                 (StoredMessage[] messages, next) = work.ReadMessages(topic, offset);
                 return Task.FromResult(messages.AsEnumerable());
-            });
+            }
         }
     }
 

@@ -2,6 +2,7 @@ using System.Net;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Failover;
 
@@ -128,6 +129,57 @@ public sealed class JobStartTests(SingleNode node) : IClassFixture<SingleNode>, 
         Assert.Contains("\"notQueued\":true", await plain.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task No_result_makes_the_client_send_again()
+    {
+        string topic = $"{_queue}-topic";
+        OutgoingMessage first = OutgoingMessage.Text("first") with { Id = "taken" };
+        await _client.PublishAsync(topic, first);
+        await _client.CreateQueueAsync(_queue, new QueuePolicy { Topic = topic }, runExisting: false);
+        await _client.PublishAsync($"{_queue}-plain", first with { Delay = TimeSpan.FromDays(1) });
+        await _client.PublishAsync(topic, first with { Id = "delayed", Delay = TimeSpan.FromDays(1) });
+        var posts = new PostCounter();
+        using var client = new WiberClient([node.Http.BaseAddress!], LongTimeouts.Client with { Handler = posts });
+        await TestCluster.WaitUntilAsync(async () => await posts.CountAsync(() => client.StartJobAsync(_queue, "x")) == 0, "a publish connection");
+        OutgoingMessage second = OutgoingMessage.Text("second") with { Id = "taken" };
+        (string? Error, Func<Task> Call)[] cases =
+        [
+            (null, () => client.StartJobAsync(_queue, "to a topic of another name")),
+            (null, () => client.StartJobAsync(_queue, first with { Id = "delayed" })),
+            (null, () => client.PublishAsync($"{_queue}-plain", second with { KeepFirst = true })),
+            (WiberErrorCodes.IdConflict, () => client.PublishAsync($"{_queue}-plain", second)),
+            (WiberErrorCodes.IdConflict, () => client.StartJobAsync(_queue, first)),
+            (WiberErrorCodes.UnknownGroup, () => client.StartJobAsync($"{_queue}x", "mistyped")),
+            (WiberErrorCodes.UnknownPartition, () => client.PublishAsync(topic, "x", partition: 9)),
+        ];
+
+        foreach ((string? expected, Func<Task> call) in cases)
+        {
+            Exception? error = null;
+            int count = await posts.CountAsync(async () => error = await Record.ExceptionAsync(call));
+            Assert.Equal((expected, 0), (((WiberApiException?)error)?.Code, count));
+        }
+
+        Assert.Equal(1, await posts.CountAsync(() => client.StartJobsAsync(_queue, [.. Enumerable.Repeat<OutgoingMessage>("encoded", 100)])));
+    }
+
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 2)]
+    public async Task Encoded_jobs_are_resent_as_JSON_only_to_a_node_of_the_last_release(bool isCurrent, int requests)
+    {
+        await using FakeApiNode fake = await FakeApiNode.StartAsync((context, _) =>
+        {
+            context.Response.Headers[WiberHeaders.AllRules] = isCurrent ? "true" : null;
+            return FakeApiNode.ProblemAsync(context, 400, WiberErrorCodes.InvalidMessage);
+        });
+        using var client = new WiberClient([fake.Uri], LongTimeouts.Client);
+
+        await Assert.ThrowsAsync<WiberApiException>(() => client.StartJobsAsync(_queue, [.. Enumerable.Repeat<OutgoingMessage>("x", 100)]));
+
+        Assert.Equal(requests, fake.Requests.Count(each => each.Target.EndsWith("/jobs", StringComparison.Ordinal)));
+    }
+
     /// <summary>Concurrent starts open the publish connection. Returns their number.</summary>
     private async Task<int> OpenConnectionAsync()
     {
@@ -139,6 +191,24 @@ public sealed class JobStartTests(SingleNode node) : IClassFixture<SingleNode>, 
         }
 
         return Rounds * Callers;
+    }
+
+    private sealed class PostCounter() : DelegatingHandler(new SocketsHttpHandler())
+    {
+        private int _count;
+
+        public async Task<int> CountAsync(Func<Task> call)
+        {
+            _count = 0;
+            await call();
+            return _count;
+        }
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            Interlocked.Add(ref _count, request.Method == HttpMethod.Post ? 1 : 0);
+            return base.SendAsync(request, cancellationToken);
+        }
     }
 
     private sealed class LateBody(Func<Task> before) : HttpContent

@@ -3,7 +3,9 @@ using Microsoft.AspNetCore.Http.Features;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Publishing;
 using Wiber.Client.Transport;
+using Wiber.Client.Transport.Policy;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Failover;
@@ -36,7 +38,7 @@ public sealed class PublishConnectionTests : IAsyncLifetime
             await _closed;
         };
         var options = new WiberClientOptions { Time = _clock, CallTimeout = TimeSpan.FromMinutes(6), AttemptTimeout = TimeSpan.FromHours(1) };
-        _sender = new RequestSender(options, new ConnectionOptions());
+        _sender = new RequestSender(options, new ConnectionOptions(), new LinkTable([_node.Uri]));
         _connections = new PublishConnections(_sender, options);
         _connection = await OpenAsync();
         await accepted.Task.WaitAsync(Deadline);
@@ -119,14 +121,14 @@ public sealed class PublishConnectionTests : IAsyncLifetime
         Assert.True(_connection.IsBroken);
     }
 
-    [Fact]
-    public void A_node_that_does_not_announce_the_check_of_queues_gets_no_job()
+    [Theory]
+    [InlineData(true, null)]
+    [InlineData(false, "id")]
+    public async Task The_connection_to_a_node_of_the_last_release_carries_no_job_and_no_id(bool isJob, string? id)
     {
-        var batch = new MessageBatchWriter();
-        batch.Begin("t", 0, 0, 0);
-        Assert.True(batch.TryAdd(OutgoingMessage.Text("x").ToContent(), out _));
+        PublishTarget target = isJob ? PublishTarget.Queue("t") : new("t");
 
-        Assert.False(_connection.TryPublish(batch, "t", new PublishFrameRequest { IsJob = true }, _clock.NowMs(), default).HasValue);
+        Assert.Null(await _connections.TryPublishAsync(target, OutgoingMessage.Text("x") with { Id = id }, new(1, 1), false, _clock.NowMs(), default));
     }
 
     private async Task<PublishConnection> OpenAsync()
