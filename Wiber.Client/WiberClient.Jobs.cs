@@ -11,9 +11,6 @@ namespace Wiber.Client;
 
 public sealed partial class WiberClient
 {
-    /// <summary>The maximum number of jobs in a page, and in one request about given jobs.</summary>
-    internal const int JobsPerRequest = 1_000;
-
     /// <summary>Callers start and await jobs one by one, and each request in flight takes a connection.</summary>
     internal const int JobRequestsMax = 16;
 
@@ -144,7 +141,7 @@ public sealed partial class WiberClient
         Dictionary<(string, int), long>? ends = null;
         for (JobPage? page = null; max > 0 && page is not { Next: null };)
         {
-            page = await FindJobsAsync(queue, filter, page?.Next, (int)Math.Min(max, JobsPerRequest), cancellationToken)
+            page = await FindJobsAsync(queue, filter, page?.Next, (int)Math.Min(max, JobPage.JobsMax), cancellationToken)
                 .ConfigureAwait(false);
             QueueJob[] jobs = [.. page.Jobs.Where(job => !IsNew(job))];
             max -= jobs.Length;
@@ -198,7 +195,7 @@ public sealed partial class WiberClient
         var states = new List<QueueJob>();
         IEnumerable<JobRange> singles = jobs.SelectMany(
             range => Enumerable.Range(0, range.Count ?? 1), (range, i) => range with { Offset = range.Offset + i, Count = null });
-        foreach (JobRange[] chunk in singles.Chunk(JobsPerRequest))
+        foreach (JobRange[] chunk in singles.Chunk(JobPage.JobsMax))
         {
             JobPage page = await PostJobsAsync(queue, action, chunk, TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
             states.AddRange(page.Jobs.Count == chunk.Length ? page.Jobs : throw NotOfThisApi(null));

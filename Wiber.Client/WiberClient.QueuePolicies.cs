@@ -75,8 +75,8 @@ public sealed partial class WiberClient
         return declared.Warning is { } warning ? declared with { Warning = Reword(warning) } : declared;
     }
 
-    /// <inheritdoc cref="Remedies.For"/>
-    internal string Reword(string text) => Remedies.For(_options, text);
+    /// <inheritdoc cref="LibraryRemedies.For"/>
+    internal string Reword(string text) => LibraryRemedies.For(_options, text);
 
     internal void Report(string line) => _options.Report?.Invoke(line);
 

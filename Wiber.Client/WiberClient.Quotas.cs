@@ -45,17 +45,3 @@ public sealed partial class WiberClient
     private async Task<UsageReport> SendForUsageAsync(ApiRequest request, CancellationToken cancellationToken) =>
         Read(await SendToAllAsync(request, cancellationToken).ConfigureAwait(false), UsageJsonContext.Default.UsageReport);
 }
-
-/// <summary>The response of the routes under <c>/v1/quotas</c>.</summary>
-internal sealed record UsageReport(
-    [property: JsonRequired] IReadOnlyList<LimitUsage> Usage, [property: JsonRequired] IReadOnlyList<UnconfirmedNode> Unconfirmed)
-{
-    /// <summary>Describes the most that a release would remove, for a confirmation prompt.</summary>
-    public string Describe(string owner, string[] resources) => string.Join(", ", resources.Select(resource =>
-    {
-        LimitUsage? row = Usage.FirstOrDefault(each => each.Owner == owner && each.Resource == resource);
-        return $"{row?.Used ?? 0} {(row?.Used == 1 ? resource.TrimEnd('s') : resource)}" + (row?.Names is { Count: > 0 } names
-            ? $" with all messages ({string.Join(' ', names.Take(20))}{(names.Count > 20 ? " ..." : "")})"
-            : "");
-    }));
-}

@@ -88,7 +88,7 @@ public sealed partial class WiberClient
         string parameters = (bytesMax is null ? "" : string.Create(CultureInfo.InvariantCulture, $";bytes={bytesMax}"))
             + (page.SentBack is null ? "" : $";sent-back={page.SentBack}");
         Dictionary<string, string> accept = parameters.Length == 0 ? EncodedMessages : AcceptEncoded(parameters);
-        accept = page.EndsAtStableOffset ? new(accept) { [ReadBarrier.StableHeader] = "true" } : accept;
+        accept = page.EndsAtStableOffset ? new(accept) { [RouteHeaders.ReadStable] = "true" } : accept;
         accept = page.Group is { } group ? new(accept) { [WiberHeaders.Group] = Uri.EscapeDataString(group) } : accept;
         string limitPart = start.IsLast
             ? ""

@@ -103,7 +103,7 @@ public sealed partial class WiberClient
         {
             request.Add(job);
             bytes += job.Message.Payload.Length;
-            if (request.Count == JobsPerRequest || bytes >= ChildBytesPerRequest)
+            if (request.Count == JobPage.JobsMax || bytes >= ChildBytesPerRequest)
             {
                 yield return request;
                 (request, bytes) = ([], 0);

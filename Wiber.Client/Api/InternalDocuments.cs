@@ -52,3 +52,17 @@ internal sealed partial class InternalJsonContext : JsonSerializerContext;
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(UsageReport))]
 internal sealed partial class UsageJsonContext : JsonSerializerContext;
+
+/// <summary>The response of the routes under <c>/v1/quotas</c>.</summary>
+internal sealed record UsageReport(
+    [property: JsonRequired] IReadOnlyList<LimitUsage> Usage, [property: JsonRequired] IReadOnlyList<UnconfirmedNode> Unconfirmed)
+{
+    /// <summary>Describes the most that a release would remove, for a confirmation prompt.</summary>
+    public string Describe(string owner, string[] resources) => string.Join(", ", resources.Select(resource =>
+    {
+        LimitUsage? row = Usage.FirstOrDefault(each => each.Owner == owner && each.Resource == resource);
+        return $"{row?.Used ?? 0} {(row?.Used == 1 ? resource.TrimEnd('s') : resource)}" + (row?.Names is { Count: > 0 } names
+            ? $" with all messages ({string.Join(' ', names.Take(20))}{(names.Count > 20 ? " ..." : "")})"
+            : "");
+    }));
+}

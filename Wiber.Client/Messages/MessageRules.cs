@@ -127,6 +127,9 @@ internal static class MessageRules
 /// </summary>
 internal static class TopicName
 {
+    /// <summary>The topic in which mirrors store their checkpoints. It is created automatically, and is never mirrored.</summary>
+    public const string MirrorCheckpoints = "wiber.mirror";
+
     /// <summary>The naming rule, for use in error messages.</summary>
     public const string Rule = "a topic name has 1 to 249 characters out of A-Z a-z 0-9 . _ : - and is neither '.' nor '..'";
 

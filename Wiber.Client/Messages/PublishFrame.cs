@@ -16,7 +16,7 @@ namespace Wiber.Client.Messages;
 ///  stored: 12 u32 partition  16 i64 offset, -1 if it is not known yet   24 i64 timestamp in microseconds, or -1
 ///          32 u8 1 for a duplicate   33 id in UTF-8
 ///          10 u8 1 for a duplicate of a cancelled job   11 u8 1 for a duplicate with another payload
-///  else:   12 problem details in JSON
+///  else:   12 JSON: with status 201 the result, otherwise problem details
 /// </code>
 /// The client chooses the request numbers. Responses carry them back and can arrive in any order.
 /// If a request adds 2 to byte 9, its batch follows a u16 length and a W3C trace context in ASCII: the 55 characters of
@@ -125,19 +125,19 @@ internal static class PublishFrame
         target.Advance(bytes);
     }
 
-    /// <summary>Writes an error response.</summary>
+    /// <summary>Writes a response that is a JSON document.</summary>
     /// <param name="target">The destination.</param>
     /// <param name="number">The request number.</param>
     /// <param name="status">The HTTP status code.</param>
     /// <param name="retryAfterSeconds">The delay before a retry, or null for none.</param>
-    /// <param name="problem">The problem details.</param>
-    public static void WriteProblem(
-        IBufferWriter<byte> target, uint number, int status, int? retryAfterSeconds, ReadOnlySpan<byte> problem)
+    /// <param name="json">The problem details, or a result.</param>
+    public static void WriteJson(
+        IBufferWriter<byte> target, uint number, int status, int? retryAfterSeconds, ReadOnlySpan<byte> json)
     {
-        int bytes = AnswerHeaderBytes + problem.Length;
+        int bytes = AnswerHeaderBytes + json.Length;
         Span<byte> frame = target.GetSpan(bytes);
         WriteAnswerHeader(frame, bytes, number, status, retryAfterSeconds ?? 0);
-        problem.CopyTo(frame[AnswerHeaderBytes..]);
+        json.CopyTo(frame[AnswerHeaderBytes..]);
         target.Advance(bytes);
     }
 

@@ -1,19 +1,17 @@
 using System.Globalization;
+using Wiber.Client.Security;
 
 namespace Wiber.Client.Diagnostics;
 
 /// <summary>Rates the expiry time of a certificate.</summary>
 internal static class CertificateExpiry
 {
-    /// <summary>How long before a certificate expires the nodes and the health checks begin to warn.</summary>
-    public static readonly TimeSpan RenewalPeriod = TimeSpan.FromDays(30);
-
     public static ClusterFinding Check(string target, string name, DateTimeOffset expiresAt, string action)
     {
         TimeSpan left = expiresAt - DateTimeOffset.UtcNow;
         string time = expiresAt.UtcDateTime.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
         return left <= TimeSpan.Zero ? ClusterFinding.Error("Certificate", target, $"{name} expired on {time}", action)
-            : left < RenewalPeriod ? ClusterFinding.Warning("Certificate", target, $"{name} expires on {time}", action)
+            : left < TrustedAuthority.RenewalPeriod ? ClusterFinding.Warning("Certificate", target, $"{name} expires on {time}", action)
             : ClusterFinding.Ok("Certificate", target, $"{name} is valid until {time}");
     }
 }

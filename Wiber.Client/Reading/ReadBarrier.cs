@@ -8,25 +8,20 @@ namespace Wiber.Client.Reading;
 /// </summary>
 internal sealed class ReadBarrier
 {
-    public const string Header = "Wiber-Read-Index";
-
-    /// <summary>See <see cref="PageRequest.EndsAtStableOffset"/>.</summary>
-    public const string StableHeader = "Wiber-Read-Stable";
-
     private string? _index;
 
     /// <summary>Every node has applied index 0, so the read is local.</summary>
-    public static IReadOnlyDictionary<string, string> LocalHeaders { get; } = new Dictionary<string, string> { [Header] = "0" };
+    public static IReadOnlyDictionary<string, string> LocalHeaders { get; } = new Dictionary<string, string> { [RouteHeaders.ReadIndex] = "0" };
 
     public async Task<Attempt> ExchangeAsync(RequestSender sender, ApiRequest request, CancellationToken cancellationToken)
     {
         if (_index is not null)
         {
-            request = request with { Headers = new Dictionary<string, string>(request.Headers!) { [Header] = _index } };
+            request = request with { Headers = new Dictionary<string, string>(request.Headers!) { [RouteHeaders.ReadIndex] = _index } };
         }
 
         Attempt attempt = await sender.ExchangeAsync(request, cancellationToken).ConfigureAwait(false);
-        if (attempt.Headers?.TryGetValues(Header, out IEnumerable<string>? values) == true)
+        if (attempt.Headers?.TryGetValues(RouteHeaders.ReadIndex, out IEnumerable<string>? values) == true)
         {
             _index ??= values.First();
         }

@@ -11,6 +11,9 @@ namespace Wiber.Client.Security;
 /// </summary>
 internal sealed class TrustedAuthority
 {
+    /// <summary>How long before a certificate expires the nodes and the health checks begin to warn.</summary>
+    public static readonly TimeSpan RenewalPeriod = TimeSpan.FromDays(30);
+
     /// <summary>The supported TLS versions.</summary>
     public const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
 

@@ -36,19 +36,3 @@ internal sealed record ClusterView(string Id, long Index, IReadOnlyList<(string 
 
     public static bool HaveSameName(string id, string other) => id.Split('/')[0] == other.Split('/')[0];
 }
-
-/// <summary>The headers that identify a cluster and route a request; see docs/reference/messages.md.</summary>
-internal static class RouteHeaders
-{
-    public const string ClusterId = "Wiber-Cluster-Id";
-    public const string Node = "Wiber-Node";
-    public const string Members = "Wiber-Members";
-    public const string ForwardedBy = "Wiber-Forwarded-By";
-    public const string Unreachable = "Wiber-Unreachable";
-
-    /// <summary>The value of <see cref="ClusterId"/> until the sender knows the id.</summary>
-    public const string UnknownId = "unknown";
-
-    /// <summary>The value of <see cref="Node"/> that requests forwarding to the leader.</summary>
-    public const string AnyNode = "*";
-}

@@ -104,7 +104,7 @@ internal sealed partial class RequestSender : IDisposable
             return attempt;
         }
 
-        string detail = error.Status < 500 ? Remedies.For(_options, error.Detail) : Remedies.ForRead(_options, error.Detail);
+        string detail = error.Status < 500 ? LibraryRemedies.For(_options, error.Detail) : LibraryRemedies.ForRead(_options, error.Detail);
         return detail == error.Detail ? attempt : attempt with { Error = new WiberApiException(error.Code, error.Status, detail) };
     }
 

@@ -31,7 +31,7 @@ internal sealed class NodeHost : IAsyncDisposable
     /// <returns>One of <see cref="ExitCode"/>.</returns>
     public static async Task<int> RunAsync(NodeCommandLine commandLine, Action? onUp = null, CancellationToken stop = default)
     {
-        using IDisposable? files = NodeExecutable.HoldOwnFiles();
+        using IDisposable? files = ProgramHold.TryHold(AppContext.BaseDirectory);
         try
         {
             if (commandLine.IsOffline)

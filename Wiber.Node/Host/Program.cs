@@ -22,9 +22,9 @@ if (args is ["--version"])
     return ExitCode.Done;
 }
 
-if (args is [EphemeralCluster.EndWithOption, var processId, var configPath])
+if (args is [DetachedNode.EndWithOption, var processId, var configPath])
 {
-    return await EphemeralEnd.RunAsync(processId, configPath);
+    return await EphemeralWatchdog.RunAsync(processId, configPath);
 }
 
 if (args is ["--salvage", var source, var target])

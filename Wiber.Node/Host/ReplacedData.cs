@@ -25,7 +25,7 @@ internal sealed class ReplacedData(ClusterConfig cluster, NodeConfig node, bool 
             + "to restore without it, add --accept-loss (PowerShell: -AcceptLoss)";
 
         var saved = new LogEnd(new Term(backup.LastTerm), new LogIndex(backup.LastIndex));
-        IMemberMarker? marker = new NodeProcess(cluster, node).FindServices()?.MarkerOf(node) ?? MemberMarker.Find(cluster, node);
+        IMemberMarker? marker = MemberMarker.Find(cluster, node);
         Member[] others = ListOthers(marker);
         IReadOnlyList<PeerLog> running = await AskAsync(others, cancellationToken);
         string[] newer =

@@ -76,7 +76,7 @@ internal sealed class CertificateWatch : IAsyncDisposable
     {
         DateTimeOffset now = DateTimeOffset.UtcNow;
         DateTimeOffset end = _tls.ExpiresAt;
-        if (now < _nextWarning || end - now >= CertificateExpiry.RenewalPeriod)
+        if (now < _nextWarning || end - now >= TrustedAuthority.RenewalPeriod)
         {
             return;
         }

@@ -231,7 +231,7 @@ public sealed class GetWiberJobCommand : ClusterCommand
         for (JobPage? page = null; page is not { Next: null } && _count != First;)
         {
             string? after = page?.Next;
-            page = Await(token => connection.Client.SearchJobsAsync(Search!, after, WiberClient.JobsPerRequest, token));
+            page = Await(token => connection.Client.SearchJobsAsync(Search!, after, JobPage.JobsMax, token));
             AdviseOnce(page.Warning);
             foreach (QueueJob job in page.Jobs.Where(job => queues.IsMatch(job.Queue)).TakeWhile(_ => _count != First))
             {

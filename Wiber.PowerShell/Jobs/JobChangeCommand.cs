@@ -49,7 +49,7 @@ public abstract class JobChangeCommand : RunCommand
     {
         JobChange change = ChangeOf(connection);
         int done = 0;
-        foreach (JobRange[] page in jobs.Chunk(WiberClient.JobsPerRequest))
+        foreach (JobRange[] page in jobs.Chunk(JobPage.JobsMax))
         {
             if (done > 0)
             {

@@ -25,7 +25,7 @@ internal static class JobList
         {
             takeNames?.Invoke([.. page.Select(JobNames.Of)]);
             count += page.Count;
-            if (count > WiberClient.JobsPerRequest)
+            if (count > JobPage.JobsMax)
             {
                 cmdlet.Progress($"Listing the jobs of {subject}", $"{count} jobs so far");
             }

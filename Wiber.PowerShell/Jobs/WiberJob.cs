@@ -132,7 +132,7 @@ public sealed class WiberJob
 
     /// <summary>Creates the rows of a table. Comparing the names in pages keeps the cost of a row bounded.</summary>
     internal static IEnumerable<WiberJob> List(IEnumerable<QueueJob> jobs, string config) =>
-        from page in jobs.Chunk(WiberClient.JobsPerRequest)
+        from page in jobs.Chunk(JobPage.JobsMax)
         let names = page.Select(JobNames.Of).ToArray()
         from job in page
         select new WiberJob(job, config) { ListedNames = names };

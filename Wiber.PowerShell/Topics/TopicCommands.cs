@@ -1,5 +1,6 @@
 using System.Management.Automation;
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Messages;
 using Wiber.PowerShell.Completion;
@@ -313,7 +314,7 @@ public sealed class RemoveWiberTopicCommand : ClusterCommand
                     _queues[connection] = queues = Await(token => QueueLoss.FindQueuesAsync(connection.Client, token));
                 }
 
-                string[] losses = QueueLoss.Describe(queues, name);
+                string[] losses = TopicLoss.Describe(queues, name);
                 string consequences = string.Concat(losses.Select(loss => $"; {loss}"));
                 if (ShouldProcess($"topic {name} with all its messages, cluster of {connection.ConfigOrAddresses}{consequences}", "Delete"))
                 {

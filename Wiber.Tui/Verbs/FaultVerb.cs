@@ -159,7 +159,7 @@ internal static class FaultVerb
             check = arguments.GetValue(by) is { } field ? check with { By = message => ReadField(message, field) } : check;
             var timeout = TimeSpan.FromMilliseconds(arguments.GetValue(within) ?? WaitMsDefault);
             DeliveryVerdict verdict = await new DeliveryAssertion(await ConnectAsync(context), check, timeout).RunAsync(context.CancellationToken);
-            context.Print([context.IsJson ? JsonSerializer.Serialize(verdict, FaultRecordJson.Default.DeliveryVerdict) : verdict.ToString()]);
+            context.Print([context.IsJson ? JsonSerializer.Serialize(verdict, VerdictJson.Default.DeliveryVerdict) : verdict.ToString()]);
             return verdict.Passed ? ExitCode.Done : ExitCode.Failed;
         });
         return verb;

@@ -43,7 +43,7 @@ internal static class JobSearchVerbs
             do
             {
                 JobPage page = await client.SearchJobsAsync(
-                    text, next, (int)Math.Min(limit - printer.Count, WiberClient.JobsPerRequest), context.CancellationToken);
+                    text, next, (int)Math.Min(limit - printer.Count, JobPage.JobsMax), context.CancellationToken);
                 printer.Add(page.Jobs);
                 (next, warning) = (page.Next, page.Warning);
                 progress.Show(new ProgressReport($"jobs found so far: {printer.Count}", null));

@@ -65,7 +65,7 @@ internal static class TopicsVerb
                 topic => $"Delete topic {topic} and all its messages?",
                 (client, topic, cancellationToken) => client.DeleteTopicAsync(topic, cancellationToken),
                 async (client, topic, cancellationToken) =>
-                    QueueLoss.Describe(await QueueLoss.FindQueuesAsync(client, cancellationToken), topic)));
+                    TopicLoss.Describe(await QueueLoss.FindQueuesAsync(client, cancellationToken), topic)));
     }
 
     private static Verb CreateCreate(CommandRunner runner, NamedVerbs<TopicDescription> verbs)

@@ -105,7 +105,7 @@ public sealed class MirrorCheckpointTests(MirrorClusters clusters)
         using WiberClient plain = target.Client.WithToken(tokens[0]);
         using WiberClient atomic = target.Client.WithToken(tokens[1]);
         await CopyAsync(clusters.SideA(), new MirrorSide(plain, false), topic);
-        Message early = (await ReadAsync(target.Client, ClusterMirror.CheckpointTopic))[^1];
+        Message early = (await ReadAsync(target.Client, TopicName.MirrorCheckpoints))[^1];
         await SendAsync(A, topic, "3", "4");
         await CopyAsync(clusters.SideA(), new MirrorSide(plain, false), topic);
 
@@ -125,7 +125,7 @@ public sealed class MirrorCheckpointTests(MirrorClusters clusters)
             config.Security.Tokens!,
             name,
             ApiRole.Admin,
-            TokenRights.Of(ApiRole.Admin, [topic, ClusterMirror.CheckpointTopic], [topic], [transactionalId]));
+            TokenRights.Of(ApiRole.Admin, [topic, TopicName.MirrorCheckpoints], [topic], [transactionalId]));
     }
 
     [Fact]

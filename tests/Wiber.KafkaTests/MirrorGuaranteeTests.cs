@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Kafka;
+using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
@@ -51,7 +52,7 @@ public sealed class MirrorGuaranteeTests(KafkaNodes nodes) : IClassFixture<Kafka
         CutoverReport report = await CutoverCheck.RunAsync(Source, target with { AcceptWeakerTarget = true }, [_topic]);
 
         DefaultKafka.StoredTopic copy = kafka.Topics[_topic];
-        DefaultKafka.StoredTopic checkpoints = kafka.Topics[ClusterMirror.CheckpointTopic];
+        DefaultKafka.StoredTopic checkpoints = kafka.Topics[TopicName.MirrorCheckpoints];
         Assert.Equal((3, "2", "-1"), (copy.Replicas, copy.Configs["min.insync.replicas"], copy.Configs["retention.ms"]));
         Assert.Equal((3, "compact"), (checkpoints.Replicas, checkpoints.Configs["cleanup.policy"]));
         Assert.Equal("quorum", (await target.Client.GetTopicAsync(_topic)).Acks);

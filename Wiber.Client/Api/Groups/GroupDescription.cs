@@ -40,12 +40,19 @@ public sealed record GroupDescription
     /// <summary>The state that front ends show.</summary>
     internal string DisplayState => Jobs is null
         ? DescribeState(State, Paused, Partitions.Any(each => each.Stuck))
-        : QueueSummary.StatusOf(Paused, Jobs.Failing, Lag > 0, Members.Count > 0);
+        : StatusOf(Paused, Jobs.Failing, Lag > 0, Members.Count > 0);
 
     internal static string DescribeState(string state, bool isPaused, bool isFailing) => isPaused ? "paused" : isFailing ? "failing" : state;
 
     /// <summary>Returns the display name of a member, which may have left.</summary>
     internal string NameOf(string member) => WorkerName.Of(member, Members.FirstOrDefault(each => each.Member == member)?.Client);
+
+    /// <summary>
+    /// The first that applies: <c>paused</c>, <c>failing</c>, <c>idle</c> without due jobs, <c>unattended</c> without workers, or
+    /// <c>active</c>.
+    /// </summary>
+    internal static string StatusOf(bool isPaused, bool isFailing, bool hasJobs, bool hasWorkers) =>
+        isPaused ? "paused" : isFailing ? "failing" : !hasJobs ? "idle" : hasWorkers ? "active" : "unattended";
 }
 
 /// <summary>Counts the jobs of a queue by state.</summary>
@@ -140,7 +147,7 @@ public sealed record GroupSummary
 
     /// <inheritdoc cref="GroupDescription.DisplayState"/>
     internal string DisplayState => Kind == "queue"
-        ? QueueSummary.StatusOf(Paused, Failing, Lag > 0, MemberCount > 0)
+        ? GroupDescription.StatusOf(Paused, Failing, Lag > 0, MemberCount > 0)
         : GroupDescription.DescribeState(State, Paused, Failing);
 }
 

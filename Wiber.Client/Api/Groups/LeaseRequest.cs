@@ -5,6 +5,9 @@ namespace Wiber.Client.Api.Groups;
 /// <summary>Represents a queue worker's request to report the results of its jobs and to lease more.</summary>
 public sealed record LeaseRequest
 {
+    /// <summary>The most jobs that a worker holds: twice its usual prefetch, if it is distant and still reads the messages of its leases.</summary>
+    internal const int HeldJobsMax = 4_000;
+
     internal const int OutputsMax = 1_000;
     internal const int ProgressMax = 256;
 

@@ -157,6 +157,9 @@ public sealed class QueueJob
 /// <summary>Represents a page of a queue's jobs.</summary>
 public sealed class JobPage
 {
+    /// <summary>The maximum number of jobs in a page, and in one request about given jobs.</summary>
+    internal const int JobsMax = 1_000;
+
     public required IReadOnlyList<QueueJob> Jobs { get; init; }
 
     /// <summary>Gets the cursor of the next page, or null after the last page. A page that has a cursor can be empty.</summary>

@@ -7,7 +7,7 @@ internal sealed record QueueSummary(GroupDescription Group, QueueJobs Jobs)
 {
     public string Queue => Group.Group;
 
-    /// <inheritdoc cref="StatusOf"/>
+    /// <inheritdoc cref="GroupDescription.StatusOf"/>
     public string Status => Group.DisplayState;
 
     /// <summary>The jobs in the state <c>waiting</c>, so without the postponed ones.</summary>
@@ -32,13 +32,6 @@ internal sealed record QueueSummary(GroupDescription Group, QueueJobs Jobs)
 
     /// <summary>Returns null for a consumer group.</summary>
     public static QueueSummary? Of(GroupDescription group) => group.Jobs is { } jobs ? new(group, jobs) : null;
-
-    /// <summary>
-    /// The first that applies: <c>paused</c>, <c>failing</c>, <c>idle</c> without due jobs, <c>unattended</c> without workers, or
-    /// <c>active</c>.
-    /// </summary>
-    public static string StatusOf(bool isPaused, bool isFailing, bool hasJobs, bool hasWorkers) =>
-        isPaused ? "paused" : isFailing ? "failing" : !hasJobs ? "idle" : hasWorkers ? "active" : "unattended";
 
     /// <summary>Describes the queues of a cluster, ordered by name.</summary>
     /// <exception cref="WiberApiException">A request was rejected or timed out.</exception>

@@ -117,7 +117,7 @@ internal sealed class JobChange(WiberClient client, JobAction action)
 
         foreach (QueueJob[] page in _followUps.DistinctBy(IdentityOf)
             .GroupBy(job => (job.FollowUpLevel, job.Queue)).OrderByDescending(group => group.Key.FollowUpLevel)
-            .SelectMany(group => group.Chunk(WiberClient.JobsPerRequest)))
+            .SelectMany(group => group.Chunk(JobPage.JobsMax)))
         {
             yield return await RetryAsync(page, cancellationToken).ConfigureAwait(false);
         }
@@ -181,7 +181,7 @@ internal sealed class JobChange(WiberClient client, JobAction action)
             try
             {
                 JobPage dead = await client.GetRunAsync(
-                    run, JobStatus.Dead.ToName(), after: null, WiberClient.JobsPerRequest, cancellationToken).ConfigureAwait(false);
+                    run, JobStatus.Dead.ToName(), after: null, JobPage.JobsMax, cancellationToken).ConfigureAwait(false);
                 if (dead.Run?.Dead - dead.Jobs.Count(job => deferred.Contains(IdentityOf(job))) is > 0 and var count)
                 {
                     warn(TerminalText.Escape(

@@ -51,7 +51,7 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
     public async Task<IReadOnlyList<QueueJob>> ReadAsync(IReadOnlyList<JobRange> jobs, CancellationToken cancellationToken)
     {
         var states = new List<QueueJob>();
-        foreach (JobRange[] page in jobs.Chunk(WiberClient.JobsPerRequest))
+        foreach (JobRange[] page in jobs.Chunk(JobPage.JobsMax))
         {
             ReportListed(states.Count);
             states.AddRange(await client.SendJobsAsync(queue, "status", page, cancellationToken).ConfigureAwait(false));
@@ -212,7 +212,7 @@ internal sealed class JobControl(WiberClient client, string queue, Action<Progre
 
     private void ReportListed(int count)
     {
-        if (count >= WiberClient.JobsPerRequest)
+        if (count >= JobPage.JobsMax)
         {
             progress(new ProgressReport($"read {count} jobs so far", null));
         }

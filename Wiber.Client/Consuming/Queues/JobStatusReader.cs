@@ -73,7 +73,7 @@ internal sealed class JobStatusReader(WiberClient client, string queue)
     /// <summary>Returns the outputs of the first jobs: at least one, and about 1 MiB. A job without output has null.</summary>
     public async Task<JobOutput?[]> ReadOutputsAsync(IEnumerable<QueueJob> jobs, CancellationToken cancellationToken)
     {
-        QueueJob[] first = [.. jobs.Take(WiberClient.JobsPerRequest)];
+        QueueJob[] first = [.. jobs.Take(JobPage.JobsMax)];
         JobPage? page = _lastPoll is { Outputs: not null } polled && polled.Jobs[0] == first[0] ? polled
             : _readsSeparately ? null
             : await TryReadAsync(first, TimeSpan.Zero, includesOutput: true, cancellationToken).ConfigureAwait(false);

@@ -30,7 +30,7 @@ internal sealed class JobWatch
     private readonly Dictionary<string, int> _counts = [];
     private int _rotation;
 
-    public JobWatch(JobStatusReader reader, IEnumerable<QueueJob> jobs, int pageSize = WiberClient.JobsPerRequest)
+    public JobWatch(JobStatusReader reader, IEnumerable<QueueJob> jobs, int pageSize = JobPage.JobsMax)
     {
         (_reader, _pageSize, _jobs) = (reader, pageSize, [.. jobs]);
         _marks = new byte[_jobs.Length];

@@ -1,3 +1,5 @@
+using Wiber.Client.Api.Groups;
+
 namespace Wiber.Client.Consuming.Queues;
 
 /// <summary>
@@ -10,9 +12,6 @@ internal sealed class PrefetchLimit(int slots)
 {
     /// <summary>Two full leases, so that one is in flight while the other is processed.</summary>
     public const int JobsMax = 2_000;
-
-    /// <summary>A distant worker also has leases whose messages it is still reading.</summary>
-    public const int DistantJobsMax = 2 * JobsMax;
 
     private const double HorizonMsMin = 50;
     private const double HorizonMsMax = 500;
@@ -56,7 +55,7 @@ internal sealed class PrefetchLimit(int slots)
         _samples = Math.Min(_samples + 1, JobsMax);
 
         // Each step of the slow start costs a round trip, so a distant worker takes larger ones.
-        double ramp = Math.Min(IsDistant ? DistantJobsMax : JobsMax, _samples * HorizonMs / HorizonMsMin);
+        double ramp = Math.Min(IsDistant ? LeaseRequest.HeldJobsMax : JobsMax, _samples * HorizonMs / HorizonMsMin);
         double horizonMs = HorizonMs + (IsDistant ? 2 * _downloadMs : 0);
         Count = (int)Math.Min(ramp, slots * Math.Floor(horizonMs / _averageMs));
     }

@@ -167,7 +167,7 @@ internal sealed class RunJobs(WiberClient client, JobFilter filter)
         {
             // A schedule's name could select a newer run halfway through.
             JobPage read = await client.GetRunAsync(
-                Summary?.Id ?? filter.Run!, state, after, (int)Math.Clamp(max, 1, WiberClient.JobsPerRequest), cancellationToken)
+                Summary?.Id ?? filter.Run!, state, after, (int)Math.Clamp(max, 1, JobPage.JobsMax), cancellationToken)
                 .ConfigureAwait(false);
             Summary = read.Run;
             return read;

@@ -59,7 +59,7 @@ internal sealed class RunWatch(WiberClient client, Action<ProgressReport> progre
         {
             // The first poll reads every job, and later ones those that are likely to end next.
             int[] indexes = [.. Enumerable.Range(0, jobs.Count).Where(i => !states[i].HasEnded)
-                .TakeWhile((i, count) => count < WiberClient.JobsPerRequest || states[i].Run is null)];
+                .TakeWhile((i, count) => count < JobPage.JobsMax || states[i].Run is null)];
             IReadOnlyList<QueueJob> read =
                 await client.SendJobsAsync(queue, "status", indexes.Select(i => jobs[i]), token).ConfigureAwait(false);
             foreach ((int index, QueueJob job) in indexes.Zip(read))

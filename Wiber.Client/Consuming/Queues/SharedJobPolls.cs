@@ -56,7 +56,7 @@ internal sealed class SharedJobPolls(WiberClient client)
 
             waiter.Node = watch.Waiters.AddLast(waiter);
             timeout = TimeSpan.FromMilliseconds(Math.Max(timeout.TotalMilliseconds, Math.Min(watch.Waiters.Count, CrowdedTimeoutMsMax)));
-            watch.IsPollDue |= watch.Waiters.Count <= WiberClient.JobsPerRequest;
+            watch.IsPollDue |= watch.Waiters.Count <= JobPage.JobsMax;
             StartIfDue(watch);
         }
 
@@ -116,7 +116,7 @@ internal sealed class SharedJobPolls(WiberClient client)
         lock (_watches)
         {
             // The oldest jobs usually end first.
-            watch.Latest = waiters = [.. watch.Waiters.Take(WiberClient.JobsPerRequest)];
+            watch.Latest = waiters = [.. watch.Waiters.Take(JobPage.JobsMax)];
             (watch.IsStarting, watch.IsPollDue, watch.NextPollMs) = (false, false, client.Time.NowMs() + (waiters.Length / JobsPerMs));
         }
 
@@ -194,7 +194,7 @@ internal sealed class SharedJobPolls(WiberClient client)
         {
             for (int next = 0; next < waiters.Length;)
             {
-                JobRange[] jobs = [.. waiters.Skip(next).Take(WiberClient.JobsPerRequest).Select(each => each.Job)];
+                JobRange[] jobs = [.. waiters.Skip(next).Take(JobPage.JobsMax).Select(each => each.Job)];
                 JobPage page = await client.ReadJobsAsync(watch.Key.Queue, jobs, TimeSpan.Zero, watch.Key.IncludesOutput, CancellationToken.None)
                     .ConfigureAwait(false);
                 Deliver(page, waiters.Skip(next));

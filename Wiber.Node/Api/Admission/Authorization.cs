@@ -80,7 +80,7 @@ internal static class Authorization
             return (in message) => FindTarget(message) is { } target && caller.May(ClientAction.ReadTopic, target);
         }
 
-        if (topic == ClusterMirror.CheckpointTopic)
+        if (topic == TopicName.MirrorCheckpoints)
         {
             return (in message) =>
                 SharedTopics.FindMirrored(message) is not { } mirrored || caller.May(ClientAction.DescribeTopic, mirrored);
@@ -103,7 +103,7 @@ internal static class Authorization
     public static bool NeedsEveryTopic(ClientAction action, string topic) =>
         IsShared(topic)
         || (action is ClientAction.ReadTopic or ClientAction.ManageTopic or ClientAction.DeleteMessage
-            && topic == ClusterMirror.CheckpointTopic);
+            && topic == TopicName.MirrorCheckpoints);
 
     /// <summary>Whether a token may manage the cluster, unlike the admin of one team.</summary>
     public static bool IsAdmin(Grant grant) => grant.Rights.AllowsEvery(AccessOperation.Alter, ResourceKind.Cluster);

@@ -1,3 +1,4 @@
+using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
@@ -13,7 +14,7 @@ internal static class CheckpointTopicRules
 {
     /// <summary>The reason to reject a command, or null.</summary>
     public static Problem? Check(MessageBroker broker, in Caller caller, BrokerCommand command) =>
-        command is AlterTopic { Name: ClusterMirror.CheckpointTopic } alter
+        command is AlterTopic { Name: TopicName.MirrorCheckpoints } alter
         && caller.Grant is { } grant
         && !grant.Rights.AllowsEvery(ActionRules.OperationOf(ClientAction.ConfigureTopic)!.Value, ResourceKind.Topic)
         && (broker.FindConfig(alter.Name) is not { } known || RemovesMore(known, alter.Config) || RejectsMore(known, alter.Config))

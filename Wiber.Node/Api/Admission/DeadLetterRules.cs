@@ -1,5 +1,6 @@
 using System.Text;
 using Wiber.Client.Api;
+using Wiber.Client.Kafka;
 using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
 using Wiber.Client.Security;
@@ -53,7 +54,7 @@ internal static class DeadLetterRules
 
     /// <summary>A mirror must copy a send-back that an older release has stored. It adds its header after the mark.</summary>
     private static bool IsMirrored(in MessageView message) => message.Headers.ToArray()
-        .Last(header => header.Name is DeadLetterHeaders.SentBackTo or MirrorCopy.OffsetHeader).Name == MirrorCopy.OffsetHeader;
+        .Last(header => header.Name is DeadLetterHeaders.SentBackTo or OwnHeaders.MirrorOffset).Name == OwnHeaders.MirrorOffset;
 
     private static string? FindDeniedOrigin(in Caller caller, in MessageView message)
     {

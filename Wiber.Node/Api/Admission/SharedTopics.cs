@@ -26,7 +26,7 @@ internal static partial class SharedTopics
     /// <summary>The reason why a batch would affect other teams, or null.</summary>
     public static Problem? Check(Grant grant, string topic, MessageBatchReader batch)
     {
-        if (topic != ClusterMirror.CheckpointTopic || WritesEveryTopic(grant))
+        if (topic != TopicName.MirrorCheckpoints || WritesEveryTopic(grant))
         {
             return null;
         }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
+using Wiber.Client.Transport;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.Bootstrap;
@@ -13,20 +14,11 @@ namespace Wiber.Node.Api.Forwarding;
 
 /// <summary>
 /// Rejects a request that is meant for another cluster, and describes this cluster in the response headers. Only requests with
-/// <see cref="IdHeader"/> are affected.
+/// <see cref="RouteHeaders.ClusterId"/> are affected.
 /// </summary>
 internal sealed class ClusterGate(
     NodeId self, ClusterConfig clusterConfig, MessageBroker broker, ReplicaLoop loop, NodeAddresses addresses, Retirement retirement)
 {
-    /// <summary>The cluster that a request is meant for, or that a response comes from.</summary>
-    public const string IdHeader = "Wiber-Cluster-Id";
-
-    /// <summary>Replaces the id until the client or the node knows it.</summary>
-    public const string UnknownId = "unknown";
-
-    /// <summary>The log index of the membership, and each member as <c>ID=URL</c>, separated by spaces.</summary>
-    public const string MembersHeader = "Wiber-Members";
-
     /// <summary>A member's address can change without a membership change.</summary>
     private const int MembersCacheMs = 500;
 
@@ -41,12 +33,12 @@ internal sealed class ClusterGate(
         : _id is { } cached && cached.History == history ? cached.Text
         : (_id = new CachedId(history, $"{Uri.EscapeDataString(clusterConfig.Name)}/{history:x16}")).Text;
 
-    public bool IsOtherCluster(string? id) => id is not (null or UnknownId) && Id is { } own && id != own;
+    public bool IsOtherCluster(string? id) => id is not (null or RouteHeaders.UnknownId) && Id is { } own && id != own;
 
     /// <summary>Runs before authentication, so that the error names the cluster instead of the token.</summary>
     public Task CheckAsync(HttpContext context, RequestDelegate next)
     {
-        if ((string?)context.Request.Headers[IdHeader] is not { } expected)
+        if ((string?)context.Request.Headers[RouteHeaders.ClusterId] is not { } expected)
         {
             return next(context);
         }
@@ -54,13 +46,13 @@ internal sealed class ClusterGate(
         // An error clears the headers, so they are added last.
         context.Response.OnStarting(() =>
         {
-            context.Response.Headers[IdHeader] = Id ?? UnknownId;
-            context.Response.Headers.TryAdd(ForwardRule.NodeHeader, self.Value);
+            context.Response.Headers[RouteHeaders.ClusterId] = Id ?? RouteHeaders.UnknownId;
+            context.Response.Headers.TryAdd(RouteHeaders.Node, self.Value);
             return Task.CompletedTask;
         });
 
         // A new or restored cluster has a leader before it has an id.
-        if (expected != UnknownId && Id is null && !retirement.IsRetired && MayChangeData(context.Request))
+        if (expected != RouteHeaders.UnknownId && Id is null && !retirement.IsRetired && MayChangeData(context.Request))
         {
             throw new ProblemException(Problem.NoLeader() with
             {
@@ -81,11 +73,11 @@ internal sealed class ClusterGate(
     /// <summary>Runs after authentication, and skips the paths that need none.</summary>
     public Task ListMembersAsync(HttpContext context, RequestDelegate next)
     {
-        if (context.Request.Headers.ContainsKey(IdHeader) && context.Request.Path.StartsWithSegments("/v1"))
+        if (context.Request.Headers.ContainsKey(RouteHeaders.ClusterId) && context.Request.Path.StartsWithSegments("/v1"))
         {
             context.Response.OnStarting(() =>
             {
-                context.Response.Headers[MembersHeader] = DescribeMembers();
+                context.Response.Headers[RouteHeaders.Members] = DescribeMembers();
                 return Task.CompletedTask;
             });
         }

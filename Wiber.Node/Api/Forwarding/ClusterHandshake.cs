@@ -16,7 +16,7 @@ internal static class ClusterHandshake
             return connection;
         }
 
-        string response = await HeadRequest.SendAsync(connection, ClusterGate.IdHeader, clusterId, cancellationToken);
+        string response = await HeadRequest.SendAsync(connection, RouteHeaders.ClusterId, clusterId, cancellationToken);
         return response.StartsWith("HTTP/1.1 421", StringComparison.Ordinal) ? throw new OtherClusterException() : connection;
     }
 }

@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
+using Wiber.Client.Transport;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
@@ -26,7 +27,7 @@ internal sealed class LeaderExchange : IDisposable
     private static readonly HashSet<string> NotPassed = new(StringComparer.OrdinalIgnoreCase)
     {
         "Connection", "Content-Length", "Date", "Expect", "Host", "Keep-Alive", "Proxy-Connection", "TE", "Trailer",
-        "Transfer-Encoding", "Upgrade", ClusterGate.IdHeader, ClusterGate.MembersHeader,
+        "Transfer-Encoding", "Upgrade", RouteHeaders.ClusterId, RouteHeaders.Members,
     };
 
     private static readonly string[] TraceHeaders = ["traceparent", "tracestate"];
@@ -72,7 +73,7 @@ internal sealed class LeaderExchange : IDisposable
                 return body is { IsKept: false } ? throw new ProblemException(LeaderChanged) : false;
             }
 
-            if (answer.StatusCode == HttpStatusCode.MisdirectedRequest && answer.Headers.Contains(ClusterGate.IdHeader))
+            if (answer.StatusCode == HttpStatusCode.MisdirectedRequest && answer.Headers.Contains(RouteHeaders.ClusterId))
             {
                 throw new ProblemException(OtherCluster(target));
             }
@@ -112,8 +113,8 @@ internal sealed class LeaderExchange : IDisposable
             Content = new ReadOnlyMemoryContent(json) { Headers = { ContentType = new(JsonAnswer.ContentType) } },
             Headers = { Authorization = token is null ? null : new("Bearer", token) },
         };
-        request.Headers.TryAddWithoutValidation(ClusterGate.IdHeader, target.ClusterId is { } id ? [id] : []);
-        request.Headers.Add(ForwardRule.ForwardedBy, _self);
+        request.Headers.TryAddWithoutValidation(RouteHeaders.ClusterId, target.ClusterId is { } id ? [id] : []);
+        request.Headers.Add(RouteHeaders.ForwardedBy, _self);
         try
         {
             using HttpResponseMessage response = await _http.SendAsync(request, waiting.Token);
@@ -189,15 +190,15 @@ internal sealed class LeaderExchange : IDisposable
 
         if (!target.IsNamed)
         {
-            message.Headers.Remove(ForwardRule.NodeHeader);
+            message.Headers.Remove(RouteHeaders.Node);
         }
 
-        if ((target.ClusterId ?? (string?)request.Headers[ClusterGate.IdHeader]) is { } cluster)
+        if ((target.ClusterId ?? (string?)request.Headers[RouteHeaders.ClusterId]) is { } cluster)
         {
-            message.Headers.TryAddWithoutValidation(ClusterGate.IdHeader, cluster);
+            message.Headers.TryAddWithoutValidation(RouteHeaders.ClusterId, cluster);
         }
 
-        message.Headers.Add(ForwardRule.ForwardedBy, _self);
+        message.Headers.Add(RouteHeaders.ForwardedBy, _self);
         return message;
     }
 
@@ -247,8 +248,8 @@ internal sealed class LeaderExchange : IDisposable
             }
         }
 
-        response.Headers.TryAdd(ForwardRule.NodeHeader, target.Id);
-        response.Headers[ForwardRule.ForwardedBy] = _self;
+        response.Headers.TryAdd(RouteHeaders.Node, target.Id);
+        response.Headers[RouteHeaders.ForwardedBy] = _self;
     }
 
     private static async Task CopyAsync(Stream from, Stream to, byte[] chunk, ForwardWatch watch, CancellationToken cancellationToken)

@@ -1,5 +1,6 @@
 using Wiber.Client.Configuration;
 using Wiber.Client.Security.Accounts;
+using Wiber.Client.Transport;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -150,25 +151,16 @@ internal sealed class LeaderForwarder(
 /// <summary>Whose requests a node takes to the leader itself, and who is told where the leader is.</summary>
 internal static class ForwardRule
 {
-    /// <summary>Names the node that passed a request on. See <see cref="IsFirstHop"/> for the only second hop.</summary>
-    public const string ForwardedBy = "Wiber-Forwarded-By";
-
-    /// <summary>The member that is to handle a request, or that has handled it.</summary>
-    public const string NodeHeader = "Wiber-Node";
-
-    /// <summary>The value of <see cref="NodeHeader"/> that leaves the choice to this node.</summary>
-    public const string AnyNode = "*";
-
     /// <summary>
     /// Curl and most HTTP libraries drop the token when a redirect leads to another port. Without one there is nothing to lose, and
     /// Wiber.Client shows its own to every node. A browser no longer says then which page asks, and is refused. A client that cannot
     /// reach the leader itself sends <see cref="WiberHeaders.Forward"/>.
     /// </summary>
     public static bool IsForwarded(HttpRequest request) =>
-        (!request.Headers.ContainsKey(ForwardedBy) || IsFirstHop(request))
+        (!request.Headers.ContainsKey(RouteHeaders.ForwardedBy) || IsFirstHop(request))
         && (IsOfPage(request)
             || request.Headers.ContainsKey(WiberHeaders.Forward)
-            || request.Headers[NodeHeader] == AnyNode
+            || request.Headers[RouteHeaders.Node] == RouteHeaders.AnyNode
             || (AccessGate.ReadToken(request) is not null && !IsWiberClient(request)));
 
     /// <summary>Whether the user agent is Wiber.Client.</summary>
@@ -176,7 +168,7 @@ internal static class ForwardRule
         request.Headers.UserAgent.ToString().StartsWith("Wiber.Client/", StringComparison.Ordinal);
 
     /// <summary>A member that the client named through another node may still forward to the leader, once.</summary>
-    private static bool IsFirstHop(HttpRequest request) => request.Headers.ContainsKey(NodeHeader);
+    private static bool IsFirstHop(HttpRequest request) => request.Headers.ContainsKey(RouteHeaders.Node);
 
     /// <summary>Pages that were written for ds_messaging go to the leader themselves.</summary>
     private static bool IsOfPage(HttpRequest request) =>

@@ -1,4 +1,5 @@
 using Wiber.Client.Measuring;
+using Wiber.Client.Transport;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Limits;
@@ -10,23 +11,20 @@ using Wiber.Node.Replica;
 namespace Wiber.Node.Api.Forwarding;
 
 /// <summary>
-/// Forwards any request to the member that <see cref="ForwardRule.NodeHeader"/> names, so that a client reaches every node through
+/// Forwards any request to the member that <see cref="RouteHeaders.Node"/> names, so that a client reaches every node through
 /// one address. This is client traffic, which a simulated partition does not affect.
 /// </summary>
 internal sealed class MemberForwarder(
     NodeId self, ReplicaLoop loop, NodeLimits limits, NodeAddresses addresses, PeerNetwork network, ClusterGate cluster,
     Lazy<LeaderExchange> exchange, CancellationToken stopping)
 {
-    /// <summary>Marks a request that did not reach the member: <c>down</c> if it is not running, otherwise <c>unknown</c>.</summary>
-    private const string UnreachableHeader = "Wiber-Unreachable";
-
     /// <summary>Health checks need no token, so they must not use up the limit of forwarded API requests.</summary>
     private readonly ResourceLimit _checks = new(256);
 
     public Task HandleAsync(HttpContext context, RequestDelegate next)
     {
-        string? id = context.Request.Headers[ForwardRule.NodeHeader];
-        return id is null or ForwardRule.AnyNode || id == self.Value || context.Request.Headers.ContainsKey(ForwardRule.ForwardedBy)
+        string? id = context.Request.Headers[RouteHeaders.Node];
+        return id is null or RouteHeaders.AnyNode || id == self.Value || context.Request.Headers.ContainsKey(RouteHeaders.ForwardedBy)
             ? next(context)
             : ForwardAsync(context, id);
     }
@@ -74,7 +72,7 @@ internal sealed class MemberForwarder(
 
     private static Task RejectAsync(HttpContext context, string reason, bool isDown)
     {
-        context.Response.Headers[UnreachableHeader] = isDown ? "down" : "unknown";
+        context.Response.Headers[RouteHeaders.Unreachable] = isDown ? "down" : "unknown";
         return ProblemWriter.WriteAsync(context, new Problem(
             StatusCodes.Status503ServiceUnavailable, WiberErrorCodes.NodeUnreachable, $"{reason}, so the request was not applied"));
     }

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Wiber.Client.Transport;
 using WiberHeaders = Wiber.Client.Api.WiberHeaders;
 
 namespace Wiber.Node.Api.Forwarding;
@@ -23,7 +24,7 @@ internal sealed class NodeChecks(string self, HttpMessageInvoker http, TimeSpan 
         using var expiry = new CancellationTokenSource(timeout);
         using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(node, "/healthz"));
         request.Headers.Add(WiberHeaders.Progress, "true");
-        request.Headers.Add(ForwardRule.ForwardedBy, self);
+        request.Headers.Add(RouteHeaders.ForwardedBy, self);
         try
         {
             using HttpResponseMessage response = await http.SendAsync(request, expiry.Token);

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Connections.Features;
+using Wiber.Client.Transport;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
@@ -64,7 +65,7 @@ internal sealed class ProgressReporter(
                 _backlog.FindAges(log) is var (write, entry) ? FormattableString.Invariant($"{write} {entry}") : null;
         }
         else if (status.Leader is { } leader && leadership.ClientUri(leader) is { } address
-            && !context.Request.Headers.ContainsKey(ForwardRule.ForwardedBy))
+            && !context.Request.Headers.ContainsKey(RouteHeaders.ForwardedBy))
         {
             if (_leaderReport is not { } recent || Environment.TickCount64 - recent.Time >= LeaderReportMsMin)
             {

@@ -1,5 +1,6 @@
 using System.Text;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Kafka;
 using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
 using Wiber.Node.Api.Admission;
@@ -120,7 +121,7 @@ internal sealed class AttemptReader(MessageBroker broker, Caller caller, string 
         ReadBytes += stored.Bytes;
 
         // The key of a mirrored record is a position in another cluster.
-        return message.IsPayloadNull || headers.ContainsKey(MirrorCopy.OffsetHeader) ? null : new Record(
+        return message.IsPayloadNull || headers.ContainsKey(OwnHeaders.MirrorOffset) ? null : new Record(
             JobAttempt.Parse(headers.GetValueOrDefault(JobAttempt.Header)),
             KeepsPayloads ? message.Payload.ToArray() : [],
             message.Has(MessageFields.ContentType) ? Encoding.UTF8.GetString(message.ContentType) : null,

@@ -50,7 +50,7 @@ internal sealed record JobQuery(JobStatus? Status, byte[]? Key, byte[]? Id)
             : JobStatusNames.Parse(Query.Choice(request, "state", JobStatusNames.All.AsSpan(..^1)));
 
     public static int ParseLimit(HttpRequest request) =>
-        (int)(Query.Number(request, "limit", 1, WiberClient.JobsPerRequest) ?? LimitDefault);
+        (int)(Query.Number(request, "limit", 1, JobPage.JobsMax) ?? LimitDefault);
 
     /// <exception cref="ProblemException">The text is too long.</exception>
     public static string? ParseText(HttpRequest request, string name) =>

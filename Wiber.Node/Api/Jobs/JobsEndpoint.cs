@@ -63,7 +63,7 @@ internal sealed class JobsEndpoint(
     {
         JobSelection wanted = await SmallBody.ReadAsync(
             context.Request, RequestJsonContext.Default.JobSelection, GroupProblems.Invalid, SmallBody.LargeBytesMax);
-        GroupProblems.RequireRange(JobRequest.Count(wanted.Jobs, "jobs"), "the number of jobs", 0, WiberClient.JobsPerRequest);
+        GroupProblems.RequireRange(JobRequest.Count(wanted.Jobs, "jobs"), "the number of jobs", 0, JobPage.JobsMax);
         if (change is not null)
         {
             leadership.Require(context.Request);

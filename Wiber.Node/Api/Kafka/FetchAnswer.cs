@@ -100,7 +100,7 @@ internal sealed class FetchAnswer(MessageBroker broker, ReplicaLoop loop, NodeLi
         {
             string? name = pass.Call.Version < 13 ? asked.Topic : cluster.FindTopic(asked.TopicId);
             KafkaError denied = name is null ? unknownId
-                : pass.Call.Admit(name == ClusterMirror.CheckpointTopic ? ClientAction.ReadFiltered : ClientAction.ReadTopic, name);
+                : pass.Call.Admit(name == TopicName.MirrorCheckpoints ? ClientAction.ReadFiltered : ClientAction.ReadTopic, name);
             var partitions = new List<PartitionAnswer>();
             foreach (FetchRequest.FetchPartition partition in asked.Partitions)
             {
@@ -171,7 +171,7 @@ internal sealed class FetchAnswer(MessageBroker broker, ReplicaLoop loop, NodeLi
             int limit = isFirst ? Math.Max(bytesMax, FirstBatchBytesMax) : bytesMax;
             var selection = new RecordSelection(asked.FetchOffset, limit, isFirst, pass.Leader.Epoch, hasLogTimestamps)
             {
-                IsVisible = topic == ClusterMirror.CheckpointTopic ? Authorization.Narrow(pass.Caller, topic, []) : null,
+                IsVisible = topic == TopicName.MirrorCheckpoints ? Authorization.Narrow(pass.Caller, topic, []) : null,
                 IsHidden = isHidden,
             };
             if (!StoredRecords.Write(writer, batch, selection))

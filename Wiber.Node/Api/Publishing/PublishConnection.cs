@@ -123,15 +123,15 @@ internal sealed class PublishConnection(
 
     public void Flush() => output.Flush();
 
-    private static void WriteProblem(IBufferWriter<byte> target, uint number, Problem problem)
+    private static void WriteJson(IBufferWriter<byte> target, uint number, int status, int? retryAfterSeconds, Action<Utf8JsonWriter> write)
     {
         var document = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(document))
         {
-            ProblemWriter.Write(json, problem);
+            write(json);
         }
 
-        PublishFrame.WriteProblem(target, number, problem.Status, problem.RetryAfterSeconds, document.WrittenSpan);
+        PublishFrame.WriteJson(target, number, status, retryAfterSeconds, document.WrittenSpan);
     }
 
     /// <summary>A frame has no fields for these results, so they are problem details, as on the routes.</summary>
@@ -288,6 +288,12 @@ internal sealed class PublishConnection(
             return;
         }
 
+        if (message.Write.Queue is { } queue && queue != stored.Topic)
+        {
+            RespondWithTopic(message, stored, result.FindId(part));
+            return;
+        }
+
         var place = new PublishFramePlace(stored.Partition, stored.Offset, stored.TimestampUs, stored.IsDuplicate)
         {
             IsCancelled = stored.IsCancelled,
@@ -304,9 +310,17 @@ internal sealed class PublishConnection(
         message.End(StatusCodes.Status200OK);
     }
 
+    /// <summary>A frame has no field for the topic of a queue that has another name.</summary>
+    private void RespondWithTopic(PipelinedMessage message, MessageResult stored, string id)
+    {
+        const int Status = StatusCodes.Status201Created;
+        output.Add(message.Number, (target, number) => WriteJson(target, number, Status, null, json => PublishResponse.WriteOne(json, stored, id)));
+        message.End(Status);
+    }
+
     private void Refuse(uint number, Problem problem, PipelinedMessage? message)
     {
-        output.Add((number, problem), static (target, told) => WriteProblem(target, told.number, told.problem));
+        output.Add(problem, (target, each) => WriteJson(target, number, each.Status, each.RetryAfterSeconds, json => ProblemWriter.Write(json, each)));
         message?.End(problem.Status);
     }
 }

@@ -91,21 +91,22 @@ internal sealed class PublishEndpoint(
             result = await publisher.WriteAsync(Caller.Of(request), retry);
         }
 
-        await RespondAsync(context, write.Routed!, result, shape, keepsFirst, isEncoded);
+        // The results of a summary take their topic from the request.
+        await RespondAsync(context, write.Routed!, result, shape, keepsFirst, maySummarize: isEncoded && (queue ?? name) == name);
     }
 
-    private Task RespondAsync(HttpContext context, RoutedBatch batch, WriteResult result, ResponseShape shape, bool keepsFirst, bool isEncoded)
+    private Task RespondAsync(HttpContext context, RoutedBatch batch, WriteResult result, ResponseShape shape, bool keepsFirst, bool maySummarize)
     {
         if (result.Append.Status == ProposalStatus.Accepted)
         {
             context.Response.StatusCode = StatusCodes.Status202Accepted;
-            return isEncoded
+            return maySummarize
                 ? JsonAnswer.WriteAsync(context.Response, json => EncodedPublish.WriteSummary(json, batch, outcomes: null))
                 : PublishResponse.WriteAcceptedAsync(context.Response, batch, shape);
         }
 
         PublishProblems.RequireStored(leadership, result, context.Request);
-        return isEncoded && EncodedPublish.CanSummarize(result.Outcomes)
+        return maySummarize && EncodedPublish.CanSummarize(result.Outcomes)
             ? JsonAnswer.WriteAsync(context.Response, json => EncodedPublish.WriteSummary(json, batch, result.Outcomes))
             : PublishResponse.WriteAsync(context.Response, result, batch.Places, shape, keepsFirst);
     }

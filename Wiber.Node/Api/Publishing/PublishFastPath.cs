@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Microsoft.AspNetCore.WebUtilities;
+using Wiber.Client.Transport;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Faults;
@@ -42,7 +43,7 @@ internal sealed class PublishFastPath(
             || faults.IsArmed
             || loop.Status.Role != Role.Leader
             || !(post.ClusterId.IsEmpty || Ascii.Equals(post.ClusterId, cluster.Id))
-            || !(post.Node.IsEmpty || Ascii.Equals(post.Node, ForwardRule.AnyNode) || Ascii.Equals(post.Node, self.Value))
+            || !(post.Node.IsEmpty || Ascii.Equals(post.Node, RouteHeaders.AnyNode) || Ascii.Equals(post.Node, self.Value))
             || !settings.AnswersTo(new HostString(Encoding.ASCII.GetString(post.Host)).Host)
             || topics.TryFind(Encoding.ASCII.GetString(post.Topic)) is not { Config.FollowsKeys: false } topic
             || !(post.AsksQuorum || topic.Config.Acks == TopicAcks.Quorum)

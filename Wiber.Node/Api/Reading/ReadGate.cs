@@ -1,4 +1,5 @@
 using System.Globalization;
+using Wiber.Client.Transport;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Limits;
@@ -40,11 +41,11 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
     public Task PassReadAsync(HttpContext context, (string Topic, int? Partition)? messages = null) =>
         PassReadAsync(context, Query.Choice(context.Request, "consistency", Linearizable, Local), messages);
 
-    /// <summary>Admits a read whose caller could have chosen a local one. See <see cref="ReadBarrier"/> for its later pages.</summary>
+    /// <summary>Admits a read whose caller could have chosen a local one. See <see cref="RouteHeaders.ReadIndex"/> for its later pages.</summary>
     /// <exception cref="ProblemException">Another node leads, or the read was not confirmed in time.</exception>
     public async Task PassReadAsync(HttpContext context, string consistency, (string Topic, int? Partition)? messages = null)
     {
-        bool isConfirmed = consistency == Linearizable && Query.Header(context.Request, ReadBarrier.Header) <= applier.AppliedIndex.Value;
+        bool isConfirmed = consistency == Linearizable && Query.Header(context.Request, RouteHeaders.ReadIndex) <= applier.AppliedIndex.Value;
         try
         {
             await PassAsync(context, isConfirmed ? Local : consistency);
@@ -56,7 +57,7 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
 
         if (consistency == Linearizable && !isConfirmed)
         {
-            if (messages is { } read && !context.Request.Headers.ContainsKey(ReadBarrier.StableHeader))
+            if (messages is { } read && !context.Request.Headers.ContainsKey(RouteHeaders.ReadStable))
             {
                 // Wiber.Client retries, and must receive the error before its attempt times out.
                 int timeoutMs = ForwardRule.IsWiberClient(context.Request) ? ApiLimits.PositionTimeoutMs : ApiLimits.ReadTimeoutMs;
@@ -65,7 +66,7 @@ internal sealed class ReadGate(ReplicaLoop loop, Leadership leadership, Applier 
             }
 
             // The index covers the ends of those transactions, so later pages need not wait.
-            context.Response.Headers[ReadBarrier.Header] = broker.AppliedIndex.Value.ToString(CultureInfo.InvariantCulture);
+            context.Response.Headers[RouteHeaders.ReadIndex] = broker.AppliedIndex.Value.ToString(CultureInfo.InvariantCulture);
         }
     }
 

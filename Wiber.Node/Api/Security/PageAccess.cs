@@ -2,6 +2,7 @@ using System.Net;
 using Wiber.Client.Api;
 using Wiber.Client.Reading;
 using Wiber.Client.Security;
+using Wiber.Client.Transport;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background;
 using Problem = Wiber.Node.Api.Problems.Problem;
@@ -23,7 +24,7 @@ internal static class PageAccess
 
     /// <summary>What a page may read of an answer besides its type and length.</summary>
     private static readonly string ReadHeaders = string.Join(
-        ", ", "Allow", "Retry-After", "WWW-Authenticate", WiberHeaders.NextOffset, WiberHeaders.EndOffset, ReadBarrier.Header);
+        ", ", "Allow", "Retry-After", "WWW-Authenticate", WiberHeaders.NextOffset, WiberHeaders.EndOffset, RouteHeaders.ReadIndex);
 
     public static Task HandleAsync(HttpContext context, RequestDelegate next)
     {

@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
@@ -116,7 +117,7 @@ internal sealed class TopicChanges(
 
         // A delivery in flight names its topic only by name, and must not reach a recreated one.
         using IDisposable held = await delays.HoldAsync(stopping);
-        string[] losses = QueueLoss.Describe(broker.Jobs.ListDeclared(), topic);
+        string[] losses = TopicLoss.Describe(broker.Jobs.ListDeclared(), topic);
         ApplyOutcome outcome = await proposer.ProposeAsync(new DeleteTopic(topic), caller);
         if (outcome.Status != ApplyStatus.TopicDeleted)
         {
@@ -154,7 +155,7 @@ internal sealed class TopicChanges(
             await proposer.ProposeAsync(part, caller);
         }
 
-        LogLosses("deleted messages of topic", topic, QueueLoss.Describe(broker.Jobs.ListDeclared(), topic, isDeleted: false));
+        LogLosses("deleted messages of topic", topic, TopicLoss.Describe(broker.Jobs.ListDeclared(), topic, isDeleted: false));
     }
 
     /// <summary>Deletes a message.</summary>

@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
 
 namespace Wiber.Node.Background.Writes;
@@ -6,5 +7,5 @@ namespace Wiber.Node.Background.Writes;
 /// <summary>The topics to which all teams write: delayed messages, replies and mirror checkpoints.</summary>
 internal static class SharedTopicNames
 {
-    public static bool Contains(string topic) => topic is PlannedDelivery.WaitingTopic or ReplyAddress.RepliesTopic or ClusterMirror.CheckpointTopic;
+    public static bool Contains(string topic) => topic is PlannedDelivery.WaitingTopic or ReplyAddress.RepliesTopic or TopicName.MirrorCheckpoints;
 }

@@ -1,3 +1,4 @@
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
@@ -69,7 +70,7 @@ internal sealed class QueueReader(GroupTable table, ITopicPartitions topics, Con
         var outlook = new QueueOutlook(found)
         {
             IsPaused = group.IsPaused,
-            IsLimited = queue.MaxRunning > 0 || !pace.Absorbs((long)group.Members.Count * PrefetchLimit.DistantJobsMax),
+            IsLimited = queue.MaxRunning > 0 || !pace.Absorbs((long)group.Members.Count * LeaseRequest.HeldJobsMax),
             HasDeadline = queue.Policy is { StartWithinMs: > 0 },
             HasUnreceived = free > 0 && member.FindUnreceived(command.After).Count > 0,
         };

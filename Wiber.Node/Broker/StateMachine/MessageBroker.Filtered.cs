@@ -1,3 +1,4 @@
+using Wiber.Client.Messages;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
 
@@ -46,7 +47,7 @@ internal sealed partial class MessageBroker
     }
 
     private static bool IsReadPastStable(string topic) =>
-        topic is Client.Api.ReplyAddress.RepliesTopic or Client.Mirroring.ClusterMirror.CheckpointTopic;
+        topic is Client.Api.ReplyAddress.RepliesTopic or Client.Mirroring.TopicName.MirrorCheckpoints;
 
     private async Task WaitForMatchAsync(FilteredWaiter waiter, TopicCursor cursor, CancellationToken cancellationToken)
     {

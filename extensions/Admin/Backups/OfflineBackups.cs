@@ -168,13 +168,20 @@ internal sealed class OfflineBackups(ClusterConfig config, string? executablePat
         config.PassVariablesTo(start);
         start.WorkingDirectory = Path.GetDirectoryName(config.FilePath) ?? "";
         string[] arguments = ["--id", node.Id, "--config", config.FilePath, "--data-root", config.DataDirectory, .. work];
+        ServiceManager? services = ServiceManager.Find(config, node);
+        if (services is not null)
+        {
+            // A restore asks the members that the service has recorded for newer data.
+            start.Environment[MemberMarker.Variable] = services.MarkerFolder;
+        }
+
         try
         {
             return await RunAsync(start, arguments, file, describe, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
-            if (ServiceManager.Find(config, node) is { } services)
+            if (services is not null)
             {
                 await services.AssignDataAsync(node, CancellationToken.None).ConfigureAwait(false);
             }

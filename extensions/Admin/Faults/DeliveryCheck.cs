@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Wiber.Client.Api;
 
 namespace Wiber.Client.Faults;
@@ -66,3 +67,7 @@ internal sealed record DeliveryVerdict(string Summary, string[] Lost, string[] R
 
 /// <summary>One reason why a check failed, and the steps that led to it.</summary>
 internal sealed record Finding(string Cause, string[] Steps);
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(DeliveryVerdict))]
+internal sealed partial class VerdictJson : JsonSerializerContext;

@@ -137,5 +137,4 @@ internal sealed record FaultRelease(string? Error = null);
     UseStringEnumConverter = true)]
 [JsonSerializable(typeof(FaultRecord))]
 [JsonSerializable(typeof(FaultRelease))]
-[JsonSerializable(typeof(DeliveryVerdict))]
 internal sealed partial class FaultRecordJson : JsonSerializerContext;

@@ -3,6 +3,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Diagnostics;
 using Wiber.Client.Processes;
+using Wiber.Client.Security;
 using Wiber.Client.Setup;
 
 namespace Wiber.Client.Lifecycle;
@@ -29,7 +30,7 @@ internal sealed class ClusterCreation(ClusterConfig config, WiberClientOptions o
     /// of cluster.toml can lack nodes. After <c>wiber cert</c>, that directory also has the certificates of other hosts.
     /// </summary>
     public bool Applies => AcceptsCluster
-        || (CertificateIssuer.HasAuthorityKey(config)
+        || (AuthorityFiles.HasKey(config)
             && config.Nodes.All(node => LocalCluster.IsInstalledElsewhere(node) || !LocalCluster.IsLocal(node)));
 
     /// <summary>Returns the status of the recorded cluster.</summary>

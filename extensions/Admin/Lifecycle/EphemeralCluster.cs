@@ -12,16 +12,7 @@ namespace Wiber.Client.Lifecycle;
 /// </summary>
 internal static class EphemeralCluster
 {
-    /// <summary>
-    /// The node executable's option that runs <see cref="EndWithAsync"/>. It is followed by the process ID and the path of the
-    /// configuration file.
-    /// </summary>
-    public const string EndWithOption = "--end-with";
-
     private const string Name = ClusterConfig.EphemeralName;
-    private const string FolderPrefix = "wiber-";
-
-    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>How long the second process may take to start.</summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(30);
@@ -40,7 +31,7 @@ internal static class EphemeralCluster
             nodes = [.. nodes.Zip(FreePorts.Pick(nodeCount), (node, port) => node with { KafkaPort = port })];
         }
 
-        string folder = Directory.CreateTempSubdirectory(FolderPrefix).FullName;
+        string folder = Directory.CreateTempSubdirectory(DetachedNode.EphemeralFolderPrefix).FullName;
         var config = new ClusterConfig(
             Name, Path.Combine(folder, ClusterConfig.DefaultFileName), "data", new RaftOptions(), nodes);
         config.Save();
@@ -59,7 +50,7 @@ internal static class EphemeralCluster
     {
         using ProgramCopy copy = ProgramCopy.TakeDaemon(named: null);
         ProcessStartInfo start = NodeExecutable.StartOf(copy.Program);
-        start.ArgumentList.Add(EndWithOption);
+        start.ArgumentList.Add(DetachedNode.EndWithOption);
         start.ArgumentList.Add(Environment.ProcessId.ToString(CultureInfo.InvariantCulture));
         start.ArgumentList.Add(config.FilePath);
         using StartedDaemon watch = StartedDaemon.Start(start);
@@ -101,46 +92,6 @@ internal static class EphemeralCluster
         SharedFile.DeleteFolderIfExists(Path.GetDirectoryName(config.FilePath)!);
     }
 
-    /// <summary>Runs the watchdog: waits until the owning process exits, and then removes the cluster.</summary>
-    /// <param name="processId">The ID of the owning process.</param>
-    /// <param name="configPath">The path of the configuration file.</param>
-    /// <param name="onWatching">A callback invoked once the exit can no longer be missed.</param>
-    /// <exception cref="ArgumentException">The cluster is not ephemeral, so it must not be deleted.</exception>
-    /// <exception cref="ClusterConfigException">The file cannot be read.</exception>
-    public static async Task EndWithAsync(int processId, string configPath, Action onWatching)
-    {
-        ClusterConfig config = ClusterConfig.Load(configPath);
-        if (config.Name != Name
-            || !Path.GetFileName(Path.GetDirectoryName(config.FilePath)!).StartsWith(FolderPrefix, StringComparison.Ordinal))
-        {
-            throw new ArgumentException(
-                $"{configPath} is not an ephemeral cluster, so its data will not be deleted", nameof(configPath));
-        }
-
-        string? startToken = ProcessIdentity.StartToken(processId);
-        onWatching();
-        while (startToken is not null && ProcessIdentity.IsAlive(processId, startToken))
-        {
-            if (!File.Exists(config.FilePath))
-            {
-                return;
-            }
-
-            await Task.Delay(LookInterval).ConfigureAwait(false);
-        }
-
-        // A node that was just being started has not written yet who it is, and is found by its command line.
-        RunningNode[] late;
-        do
-        {
-            await RemoveAsync(config).ConfigureAwait(false);
-            await Task.Delay(LookInterval).ConfigureAwait(false);
-            late = [.. RunningNode.FindAll().Where(node => node.ConfigPath == config.FilePath)];
-            Array.ForEach(late, node => Kill(node.Pid));
-        }
-        while (late.Length > 0);
-    }
-
     /// <summary>Nodes that were added since are in the file and not in what was read at the start.</summary>
     private static ClusterConfig ReadAgain(ClusterConfig atStart)
     {
@@ -152,19 +103,6 @@ internal static class EphemeralCluster
         {
             // It was damaged or deleted; the nodes from the start are known all the same.
             return atStart;
-        }
-    }
-
-    private static void Kill(int processId)
-    {
-        try
-        {
-            using Process process = Process.GetProcessById(processId);
-            process.Kill();
-        }
-        catch (Exception error) when (error is ArgumentException or InvalidOperationException)
-        {
-            // It has ended meanwhile.
         }
     }
 }

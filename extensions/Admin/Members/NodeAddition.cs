@@ -88,7 +88,7 @@ internal sealed class NodeAddition(ClusterConfig config, WiberClientOptions opti
         var node = new NodeConfig { Id = request.Id, Host = host, Port = port, PeerPort = peerPort, KafkaPort = request.KafkaPort };
 
         // A node that is started from another file listens where that file specifies, so a port chosen here would be a guess.
-        bool readsThisFile = !request.IsStartedElsewhere && (LocalCluster.IsLocal(node) || CertificateIssuer.HasAuthorityKey(config));
+        bool readsThisFile = !request.IsStartedElsewhere && (LocalCluster.IsLocal(node) || AuthorityFiles.HasKey(config));
         if (readsThisFile || node.KafkaPort is not null)
         {
             node = NextPorts.AddKafka(config, node);
@@ -120,7 +120,7 @@ internal sealed class NodeAddition(ClusterConfig config, WiberClientOptions opti
 
         // No node runs from an admin directory, even if that is on the node's host.
         bool isLocal = LocalCluster.IsLocal(node);
-        if (CertificateIssuer.HasAuthorityKey(config) && (!isLocal || Directory.Exists(HostBundle.FolderOf(config))))
+        if (AuthorityFiles.HasKey(config) && (!isLocal || Directory.Exists(HostBundle.FolderOf(config))))
         {
             await WaitForInstallationAsync(client, withNode, node, cancellationToken).ConfigureAwait(false);
             return null;

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 
 namespace Wiber.Client.Mirroring;
 
@@ -12,7 +13,7 @@ namespace Wiber.Client.Mirroring;
 /// </summary>
 internal sealed class CheckpointLog(MirrorContext context)
 {
-    public const string Topic = ClusterMirror.CheckpointTopic;
+    public const string Topic = TopicName.MirrorCheckpoints;
 
     private const string ClaimSuffix = "/owner";
     private const int ClaimsPerBatch = 5_000;

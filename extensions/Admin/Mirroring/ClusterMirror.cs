@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 
 namespace Wiber.Client.Mirroring;
 
@@ -9,9 +10,6 @@ namespace Wiber.Client.Mirroring;
 /// </summary>
 internal sealed class ClusterMirror
 {
-    /// <summary>The topic on the target that holds the checkpoints. It is created automatically, and is never mirrored.</summary>
-    public const string CheckpointTopic = "wiber.mirror";
-
     /// <summary>The number of consecutive reloads without progress after which their cause is reported as a failure.</summary>
     private const int ReloadsMax = 10;
 

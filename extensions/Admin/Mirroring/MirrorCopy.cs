@@ -12,9 +12,6 @@ namespace Wiber.Client.Mirroring;
 /// <summary>Creates, recognizes and compares the copies of messages.</summary>
 internal static class MirrorCopy
 {
-    /// <summary>The header with the offset of a copy's original.</summary>
-    public const string OffsetHeader = OwnHeaders.MirrorOffset;
-
     /// <summary>
     /// The header with the comma-separated tags of the partitions that a copy came through, the original's first.
     /// </summary>
@@ -48,7 +45,7 @@ internal static class MirrorCopy
         }
 
         headers.Add(new MessageHeader(PathHeader, mark is { Path.Length: > 0 and < PathCharsMax } ? $"{mark.Path},{tag}" : tag));
-        headers.Add(new MessageHeader(OffsetHeader, message.Offset.ToString(CultureInfo.InvariantCulture)));
+        headers.Add(new MessageHeader(OwnHeaders.MirrorOffset, message.Offset.ToString(CultureInfo.InvariantCulture)));
         return new OutgoingMessage
         {
             Payload = message.IsPayloadNull ? default : message.GetStoredPayload(),
@@ -81,7 +78,7 @@ internal static class MirrorCopy
             last--;
         }
 
-        return last >= 0 && headers[last].Name == OffsetHeader
+        return last >= 0 && headers[last].Name == OwnHeaders.MirrorOffset
             && long.TryParse(headers[last].FindText(), NumberStyles.None, CultureInfo.InvariantCulture, out long offset)
             && offset < long.MaxValue
             ? new CopyMark(last > 0 && headers[last - 1].Name == PathHeader ? headers[last - 1].FindText() ?? "" : "", offset)
@@ -133,7 +130,7 @@ internal static class MirrorCopy
         Write(target, Bytes(message.ContentType));
     }
 
-    private static bool IsMark(MessageHeader header) => header.Name is OffsetHeader or PathHeader;
+    private static bool IsMark(MessageHeader header) => header.Name is OwnHeaders.MirrorOffset or PathHeader;
 
     private static ReadOnlyMemory<byte>? Bytes(string? text) => text is null ? null : Encoding.UTF8.GetBytes(text);
 
@@ -147,5 +144,5 @@ internal static class MirrorCopy
 
 /// <summary>The mirror's headers on a copy.</summary>
 /// <param name="Path">The <see cref="MirrorCopy.PathHeader"/>; empty on a copy by release 0.2.0.</param>
-/// <param name="Offset">The <see cref="MirrorCopy.OffsetHeader"/>.</param>
+/// <param name="Offset">The <see cref="OwnHeaders.MirrorOffset"/>.</param>
 internal sealed record CopyMark(string Path, long Offset);

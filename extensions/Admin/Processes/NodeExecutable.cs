@@ -43,12 +43,6 @@ internal static class NodeExecutable
         return start;
     }
 
-    /// <summary>
-    /// Called by the node process. If it runs from a copy made by its launcher, keeps that copy from being deleted until the
-    /// result is disposed.
-    /// </summary>
-    public static IDisposable? HoldOwnFiles() => ProgramCopy.HoldOwn();
-
     internal static string Locate(
         string? environmentPath, IReadOnlyList<string> programDirectories, IReadOnlyList<string> installDirectories)
     {

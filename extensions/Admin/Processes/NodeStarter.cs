@@ -241,16 +241,3 @@ public sealed class NodeStartException : Exception
     /// <summary>Gets the node's standard error output, trimmed.</summary>
     public string ErrorText { get; }
 }
-
-/// <summary>Defines the output with which a node started with <c>--detached</c> signals its launcher.</summary>
-internal static class DetachedNode
-{
-    /// <summary>
-    /// The line that the node writes to standard output when its ports are open, before it detaches from the terminal.
-    /// </summary>
-    public const string UpLine = "wiber-node: up";
-
-    /// <summary>Determines whether the node's output so far contains that line.</summary>
-    public static bool SaysUp(string output) =>
-        output.Split('\n').SkipLast(1).Any(line => line.TrimEnd('\r') == UpLine);
-}

@@ -12,9 +12,6 @@ namespace Wiber.Client.Processes;
 /// </summary>
 internal sealed class ProgramCopy : IDisposable
 {
-    /// <summary>Written last. Whoever runs from the copy, or is about to, has it open.</summary>
-    private const string HoldName = "in-use";
-
     /// <summary>Open by the one that makes and removes copies.</summary>
     private const string TurnName = "turn";
 
@@ -62,13 +59,13 @@ internal sealed class ProgramCopy : IDisposable
             Directory.CreateDirectory(home);
             using FileStream turn = WaitForTurn(home);
             string folder = Path.Combine(home, NameOf(program));
-            FileStream? hold = TryHold(folder);
+            FileStream? hold = ProgramHold.TryHold(folder);
             if (hold is null)
             {
                 RemoveUnused(home);
                 DaemonFiles.Copy(program, folder);
-                File.WriteAllBytes(Path.Combine(folder, HoldName), []);
-                hold = TryHold(folder);
+                File.WriteAllBytes(Path.Combine(folder, ProgramHold.FileName), []);
+                hold = ProgramHold.TryHold(folder);
             }
 
             return new ProgramCopy(Path.Combine(folder, Path.GetFileName(program)), hold);
@@ -79,9 +76,6 @@ internal sealed class ProgramCopy : IDisposable
             return new ProgramCopy(program, hold: null);
         }
     }
-
-    /// <summary>Keeps the copy that this process runs from for as long as that lives; nothing if it runs from none.</summary>
-    public static IDisposable? HoldOwn() => TryHold(AppContext.BaseDirectory);
 
     public void Dispose() => _hold?.Dispose();
 
@@ -117,25 +111,13 @@ internal sealed class ProgramCopy : IDisposable
         }
     }
 
-    private static FileStream? TryHold(string folder)
-    {
-        try
-        {
-            return new FileStream(Path.Combine(folder, HoldName), FileMode.Open, FileAccess.Read, FileShare.Read);
-        }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
-        {
-            return null;
-        }
-    }
-
     private static void RemoveUnused(string home)
     {
         foreach (string folder in Directory.EnumerateDirectories(home))
         {
             try
             {
-                string hold = Path.Combine(folder, HoldName);
+                string hold = Path.Combine(folder, ProgramHold.FileName);
                 if (File.Exists(hold))
                 {
                     // Refused while anyone has it open. Without it the copy counts as none, also if the rest cannot be removed yet.

@@ -40,10 +40,10 @@ internal sealed class CertificateMaker : IDisposable
     public bool IsNew { get; }
 
     /// <summary>Gets the path of the CA certificate, which is public.</summary>
-    public string AuthorityPath => AuthorityFiles(_folder).Certificate;
+    public string AuthorityPath => AuthorityFiles.In(_folder).Certificate;
 
     /// <summary>Gets the path of the CA private key. Anyone who has it can impersonate a node.</summary>
-    public string AuthorityKeyPath => AuthorityFiles(_folder).Key;
+    public string AuthorityKeyPath => AuthorityFiles.In(_folder).Key;
 
     /// <summary>Opens the CA in a directory, or creates one if there is none.</summary>
     /// <param name="folder">The directory, which is created if it does not exist.</param>
@@ -52,7 +52,7 @@ internal sealed class CertificateMaker : IDisposable
     public static CertificateMaker Open(string folder, string cluster)
     {
         Directory.CreateDirectory(folder);
-        (string certificate, string key) = AuthorityFiles(folder);
+        (string certificate, string key) = AuthorityFiles.In(folder);
         if (!File.Exists(certificate) && !File.Exists(key))
         {
             return new CertificateMaker(folder, MakeAuthority(certificate, key, cluster), isNew: true);
@@ -94,8 +94,6 @@ internal sealed class CertificateMaker : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => _authority.Dispose();
-
-    internal static (string Certificate, string Key) AuthorityFiles(string folder) => FilesOf(folder, "ca");
 
     /// <summary>Returns a new node certificate and its key in PEM format, without writing them.</summary>
     internal (string Certificate, string Key) IssueNode(string cluster, string node, IEnumerable<string> hosts, int days) =>
@@ -221,67 +219,5 @@ internal sealed class CertificateMaker : IDisposable
     {
         DurableFile.Create(keyPath, Encoding.ASCII.GetBytes(pem.Key), isSecret: true);
         DurableFile.Create(certificatePath, Encoding.ASCII.GetBytes(pem.Certificate));
-    }
-}
-
-/// <summary>
-/// Reads and creates the URI subject alternative name that identifies a node in its certificate, alongside its hosts. A host
-/// name is not sufficient, because any certificate for a host named like a node could impersonate that node.
-/// </summary>
-internal static class NodeName
-{
-    internal const string AlternativeNames = "2.5.29.17";
-
-    private const string Prefix = "urn:wiber:node:";
-
-    // RFC 5280, section 4.2.1.6: uniformResourceIdentifier [6] IA5String.
-    private static readonly Asn1Tag UriTag = new(TagClass.ContextSpecific, 6);
-
-    /// <summary>Returns the URI that identifies a node.</summary>
-    public static Uri Of(string cluster, string node) => new($"{Prefix}{cluster}:{node}");
-
-    /// <summary>
-    /// Returns the ID of the cluster's node that a certificate identifies, or null if it identifies none or several.
-    /// </summary>
-    public static string? Read(X509Certificate2 certificate, string cluster)
-    {
-        ArgumentNullException.ThrowIfNull(certificate);
-        string prefix = $"{Prefix}{cluster}:";
-        string[] nodes = [.. ReadUris(certificate)
-            .Where(uri => uri.StartsWith(prefix, StringComparison.Ordinal)).Select(uri => uri[prefix.Length..])];
-        return nodes is [{ Length: > 0 } only] ? only : null;
-    }
-
-    private static List<string> ReadUris(X509Certificate2 certificate)
-    {
-        var uris = new List<string>();
-        X509Extension? extension = certificate.Extensions.FirstOrDefault(each => each.Oid?.Value == AlternativeNames);
-        if (extension is null)
-        {
-            return uris;
-        }
-
-        try
-        {
-            AsnReader names = new AsnReader(extension.RawData, AsnEncodingRules.DER).ReadSequence();
-            while (names.HasData)
-            {
-                if (names.PeekTag().HasSameClassAndValue(UriTag))
-                {
-                    uris.Add(names.ReadCharacterString(UniversalTagNumber.IA5String, UriTag));
-                }
-                else
-                {
-                    names.ReadEncodedValue();
-                }
-            }
-
-            return uris;
-        }
-        catch (AsnContentException error)
-        {
-            throw new CryptographicException("the certificate's subject alternative names are malformed; "
-                + "delete the certificate and its key, and run `wiber cert` to reissue them", error);
-        }
     }
 }

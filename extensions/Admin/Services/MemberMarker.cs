@@ -3,6 +3,7 @@ using System.Text;
 using Wiber.Client.Configuration;
 using Wiber.Client.Files;
 using Wiber.Client.Processes;
+using Wiber.Client.Security;
 using Wiber.Client.Setup;
 
 namespace Wiber.Client.Services;
@@ -62,7 +63,7 @@ internal sealed class MemberMarker(string folder, string dataDirectory) : IMembe
     public static string? FindFolder(ClusterConfig config, NodeConfig node)
     {
         NodeConfig[] others = [.. config.Nodes.Where(each => each.Id != node.Id)];
-        bool isFromBundle = config.Tls is not null && !CertificateIssuer.HasAuthorityKey(config) && others.All(LocalCluster.IsInstalledElsewhere);
+        bool isFromBundle = config.Tls is not null && !AuthorityFiles.HasKey(config) && others.All(LocalCluster.IsInstalledElsewhere);
         return Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } folder ? folder
             : isFromBundle || others.Any(each => each.Host != node.Host && !each.ClientUri.IsLoopback)
                 ? Path.Combine(Path.GetDirectoryName(config.FilePath) ?? "", "wiber-markers")

@@ -26,7 +26,7 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
 
     internal override string? MissingPrivileges => place.MissingPrivileges;
 
-    private protected override string MarkerFolder => $"{(IsForUser ? place.Programs : StateFolder)}-markers";
+    internal override string MarkerFolder => $"{(IsForUser ? place.Programs : StateFolder)}-markers";
 
     /// <summary>What system units may write (StateDirectory=).</summary>
     private string StateFolder => $"{place.Root}/var/lib/wiber";

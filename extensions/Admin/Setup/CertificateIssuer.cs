@@ -10,9 +10,6 @@ namespace Wiber.Client.Setup;
 /// <param name="tell">A callback that receives a message for each step.</param>
 internal sealed class CertificateIssuer(ClusterConfig config, int days, Action<string> tell)
 {
-    /// <summary>The path of the CA certificate, relative to a cluster.toml that does not specify another.</summary>
-    internal const string AuthorityDefault = "tls/ca.pem";
-
     private readonly List<string> _created = [];
     private readonly List<string> _kept = [];
 
@@ -54,27 +51,19 @@ internal sealed class CertificateIssuer(ClusterConfig config, int days, Action<s
     internal static string[] HostsOf(NodeConfig node) =>
         node.KafkaAddress is { } kafka && kafka.Host != node.Host ? [node.Host, kafka.Host] : [node.Host];
 
-    /// <summary>Whether the private key of the cluster's CA is on this machine.</summary>
-    internal static bool HasAuthorityKey(ClusterConfig config) => config.Tls is not null && File.Exists(KeyOf(config));
-
     /// <summary>Opens the cluster's CA without ever creating one, which the nodes would not trust.</summary>
     /// <exception cref="SetupException">The cluster does not use TLS, or the CA key is not here.</exception>
-    internal static CertificateMaker OpenAuthority(ClusterConfig config) => HasAuthorityKey(config)
-        ? CertificateMaker.Open(FolderOf(config), config.Name)
+    internal static CertificateMaker OpenAuthority(ClusterConfig config) => AuthorityFiles.HasKey(config)
+        ? CertificateMaker.Open(AuthorityFiles.FolderOf(config), config.Name)
         : throw SetupException.InvalidInput(config.Tls is null
             ? $"{config.FilePath} has no [tls] table; enable TLS with `wiber cert --write` first"
-            : $"the CA key {KeyOf(config)} is missing; run the command in the directory where the cluster was set up");
-
-    private static string KeyOf(ClusterConfig config) => CertificateMaker.AuthorityFiles(FolderOf(config)).Key;
-
-    private static string FolderOf(ClusterConfig config) => config.Tls?.Directory
-        ?? Path.GetDirectoryName(config.Tls?.Authority ?? Path.GetFullPath(AuthorityDefault, Path.GetDirectoryName(config.FilePath)!))!;
+            : $"the CA key {AuthorityFiles.KeyOf(config)} is missing; run the command in the directory where the cluster was set up");
 
     private IssuedCertificates Issue(bool enablesTls, Action<CertificateMaker> issue)
     {
         _created.Clear();
         _kept.Clear();
-        using CertificateMaker maker = CertificateMaker.Open(FolderOf(config), config.Name);
+        using CertificateMaker maker = CertificateMaker.Open(AuthorityFiles.FolderOf(config), config.Name);
         if (maker.IsNew)
         {
             _created.AddRange([maker.AuthorityPath, maker.AuthorityKeyPath]);
@@ -86,7 +75,7 @@ internal sealed class CertificateIssuer(ClusterConfig config, int days, Action<s
         bool isChanged = enablesTls && config.Tls is null;
         if (isChanged)
         {
-            ClusterConfigEditor.AddTls(config.FilePath, AuthorityDefault);
+            ClusterConfigEditor.AddTls(config.FilePath, AuthorityFiles.DefaultPath);
             tell($"added [tls] to {config.FilePath}; restart all nodes together, because nodes with and without TLS cannot connect");
         }
         else if (config.Tls is null)
@@ -96,7 +85,7 @@ internal sealed class CertificateIssuer(ClusterConfig config, int days, Action<s
                 add the following to {config.FilePath} (or run `wiber cert --write`), then restart all nodes together:
 
                 [tls]
-                ca = "{AuthorityDefault}"
+                ca = "{AuthorityFiles.DefaultPath}"
                 """);
         }
 

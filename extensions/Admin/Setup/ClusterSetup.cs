@@ -54,7 +54,7 @@ internal static class ClusterSetup
         ClusterConfig config = Describe(path, hosts, options);
         string login = ClientLogin.PathOf(config);
         string authority = config.Tls!.Authority;
-        string authorityKey = CertificateMaker.AuthorityFiles(Path.GetDirectoryName(authority)!).Key;
+        string authorityKey = AuthorityFiles.In(Path.GetDirectoryName(authority)!).Key;
         if (((string[])[config.FilePath, authority, authorityKey, config.Security.Tokens!, login]).FirstOrDefault(File.Exists) is { } used)
         {
             throw SetupException.InvalidInput($"{used} already exists; set up a new cluster in an empty directory");
@@ -174,7 +174,7 @@ internal static class ClusterSetup
 
         return new ClusterConfig(options.Name, path, "data", new RaftOptions(), nodes)
         {
-            Tls = new TlsOptions { Authority = CertificateIssuer.AuthorityDefault },
+            Tls = new TlsOptions { Authority = AuthorityFiles.DefaultPath },
             Security = new SecurityOptions { Tokens = "api-tokens" },
         };
     }

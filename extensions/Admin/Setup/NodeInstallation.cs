@@ -204,7 +204,7 @@ internal sealed class NodeInstallation(InstallRequest request, Action<string> te
             throw SetupException.InvalidInput($"{request.BundlePath} is corrupt: {error.Message}", error);
         }
 
-        if (CertificateIssuer.HasAuthorityKey(config))
+        if (AuthorityFiles.HasKey(config))
         {
             throw SetupException.InvalidInput(
                 $"{Path.GetDirectoryName(ConfigPath)} contains the CA key, which a node must not have; install in another directory");
@@ -231,7 +231,7 @@ internal sealed class NodeInstallation(InstallRequest request, Action<string> te
         foreach (string path in ((string[])[SystemConfigPath, ToAbsolute(ClusterConfig.DefaultFileName)]).Where(File.Exists))
         {
             ClusterConfig other = ClusterConfig.Load(path);
-            if (other.Name == config.Name && SharesAuthority(bundle, other) && !CertificateIssuer.HasAuthorityKey(other)
+            if (other.Name == config.Name && SharesAuthority(bundle, other) && !AuthorityFiles.HasKey(other)
                 && other.FindNode(bundle.Node) is { } node && File.Exists(other.CertificateFilesOf(node).Certificate))
             {
                 throw SetupException.InvalidInput(

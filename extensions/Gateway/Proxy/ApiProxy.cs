@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.WebUtilities;
 using Wiber.Client.Api;
 using Wiber.Client.Reading;
 using Wiber.Client.Text;
+using Wiber.Client.Transport;
 using Wiber.Gateway.Hosting;
 
 namespace Wiber.Gateway.Proxy;
@@ -18,11 +19,11 @@ internal sealed class ApiProxy(GatewayContext gateway)
 
     private static readonly string[] PassedHeaders =
     [
-        "Accept", "Content-Encoding", "Last-Event-ID", WiberHeaders.Producer, WiberHeaders.Sequence, WiberHeaders.WritePolicy, ReadBarrier.Header,
-        ReadBarrier.StableHeader,
+        "Accept", "Content-Encoding", "Last-Event-ID", WiberHeaders.Producer, WiberHeaders.Sequence, WiberHeaders.WritePolicy, RouteHeaders.ReadIndex,
+        RouteHeaders.ReadStable,
     ];
 
-    private static readonly string[] AnsweredHeaders = ["Location", "Wiber-Next-Offset", "Wiber-End-Offset", ReadBarrier.Header];
+    private static readonly string[] AnsweredHeaders = ["Location", "Wiber-Next-Offset", "Wiber-End-Offset", RouteHeaders.ReadIndex];
 
     /// <summary>A node waits no longer than that, whatever it is asked.</summary>
     private static readonly TimeSpan WaitMax = TimeSpan.FromMinutes(1);

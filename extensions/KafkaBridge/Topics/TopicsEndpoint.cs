@@ -61,7 +61,7 @@ internal sealed class TopicsEndpoint(KafkaConnection kafka, TopicOffsets offsets
             NumPartitions = wanted.Partitions ?? -1,
             Configs = ToConfigs(wanted),
         };
-        if (wanted is { Topic: ClusterMirror.CheckpointTopic, CleanupPolicy: CleanupPolicies.Compact })
+        if (wanted is { Topic: TopicName.MirrorCheckpoints, CleanupPolicy: CleanupPolicies.Compact })
         {
             // A mirror reads the whole topic when it starts, and Kafka compacts only closed segments. Confluent Cloud allows no less.
             topic.Configs["segment.bytes"] = $"{50 << 20}";

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Client.Kafka;
 using Wiber.Client.Mirroring;
 using Wiber.Testing;
 
@@ -112,7 +113,7 @@ public sealed class WriteRuleTests(WriteRuleTests.Nodes nodes) : IClassFixture<W
                 "list" => (await client.PublishAsync(_topic, [message, message]))[0].Offset is not null,
                 "batch" => (await client.PublishBatchAsync(_topic, Newest, [message])).BaseOffset is not null,
                 "batch with a mirror's header" => (await client.PublishBatchAsync(
-                    _topic, Newest, [message with { HeaderList = [new(MirrorCopy.OffsetHeader, "0")] }])).BaseOffset is not null,
+                    _topic, Newest, [message with { HeaderList = [new(OwnHeaders.MirrorOffset, "0")] }])).BaseOffset is not null,
                 "transaction" => await CommitAsync(client, message),
                 "line" => await SendLineAsync(node, $"PUB {_topic} --id {message.Id} {payload}"),
                 _ => (await client.PublishCopiesAsync(_topic, Newest, [message], default)).BaseOffset is not null,

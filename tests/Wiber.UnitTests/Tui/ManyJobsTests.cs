@@ -12,7 +12,7 @@ namespace Wiber.UnitTests.Tui;
 /// <summary>Goal: lists, waits and changes are complete beyond one page. Method: one node, and a worker on the lease API.</summary>
 public sealed class ManyJobsTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
 {
-    private const int Count = WiberClient.JobsPerRequest + 1;
+    private const int Count = JobPage.JobsMax + 1;
 
     private readonly string _queue = $"q{Guid.NewGuid():n}";
     private readonly WiberClient _client = new([node.Http.BaseAddress!], LongTimeouts.Client);

@@ -121,7 +121,6 @@ public sealed class TextArgumentTests : IAsyncLifetime
     {
         ConsoleRun run = await ConsoleRun.OfAsync(["send", "--config", ConfigPath, .. arguments]);
         Assert.Equal((ExitCode.Done, ""), (run.ExitCode, run.Error));
-        using JsonDocument messages = JsonDocument.Parse(_node!.Requests.Last().Body);
-        return messages.RootElement.EnumerateArray().Single().GetRawText();
+        return _node!.Requests.Last().Body;
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Wiber.Client.Api;
+using Wiber.Client.Kafka;
 using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
 using Wiber.Node.Broker;
@@ -100,7 +101,7 @@ internal sealed class ForgottenDeadJobs(MessageBroker broker, Func<bool> isLeade
         IReadOnlyDictionary<string, string> headers = MessageHeader.ToTexts(message.Headers.ToArray());
         int partition = ParseNumber(headers.GetValueOrDefault(DeadLetterHeaders.Partition));
         return headers.GetValueOrDefault(DeadLetterHeaders.Group) == queue
-            && message.Headers.ToArray().Last(header => header.Name is DeadLetterHeaders.Group or MirrorCopy.OffsetHeader).Name
+            && message.Headers.ToArray().Last(header => header.Name is DeadLetterHeaders.Group or OwnHeaders.MirrorOffset).Name
                 == DeadLetterHeaders.Group
             && SentBackMark.FindOriginal(message, topic, partition) is { } offset
             ? new ForgottenJob(

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http;
+using Wiber.Client.Transport;
 using Wiber.Node.Api.Forwarding;
 
 namespace Wiber.UnitTests.Api.Forwarding;
@@ -51,7 +52,7 @@ public sealed class ForwardRuleTests
     public void Nothing_is_passed_on_twice()
     {
         HttpRequest request = Ask("curl/8.14.1", Json, Messages);
-        request.Headers[ForwardRule.ForwardedBy] = "n2";
+        request.Headers[RouteHeaders.ForwardedBy] = "n2";
         Assert.False(ForwardRule.IsForwarded(request));
     }
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Wiber.Client.Processes;
+using Wiber.Client.Transport;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
@@ -41,7 +42,7 @@ public sealed class LeaderExchangeTests : IDisposable
         Assert.Equal(("/v1/topics/a%20b?partition=1", "7", "application/json", "{}"), (recorded.Target, recorded.Producer, recorded.ContentType, recorded.Body));
         Assert.Equal("Bearer wiber_token", seen["Authorization"]);
         Assert.Equal("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", seen["traceparent"]);
-        Assert.Equal("n1", seen[ForwardRule.ForwardedBy]);
+        Assert.Equal("n1", seen[RouteHeaders.ForwardedBy]);
         Assert.Equal(leader.Uri.Authority, seen["Host"]);
         Assert.Equal(201, client.Response.StatusCode);
         Assert.Equal("8", client.Response.Headers["Wiber-Next-Offset"]);
@@ -113,7 +114,7 @@ public sealed class LeaderExchangeTests : IDisposable
     {
         using var exchange = new LeaderExchange("n1", new PeerConnector(tls: null), () => "test/1");
         await using FakeApiNode other = await FakeApiNode.StartAsync();
-        other.Health = context => Task.FromResult(context.Response.StatusCode = context.Request.Headers[ClusterGate.IdHeader] == "test/1" ? 421 : 200);
+        other.Health = context => Task.FromResult(context.Response.StatusCode = context.Request.Headers[RouteHeaders.ClusterId] == "test/1" ? 421 : 200);
 
         ProblemException error = await Assert.ThrowsAsync<ProblemException>(
             () => exchange.TryAskAsync(Ask("DELETE", "/v1/topics/t", null), new("n2", other.Uri, "test/1")));
@@ -128,8 +129,8 @@ public sealed class LeaderExchangeTests : IDisposable
     {
         await using FakeApiNode other = await FakeApiNode.StartAsync((context, _) =>
         {
-            context.Response.Headers[ClusterGate.IdHeader] = "test/2";
-            context.Response.StatusCode = context.Request.Headers[ClusterGate.IdHeader] == "test/1" ? 421 : 200;
+            context.Response.Headers[RouteHeaders.ClusterId] = "test/2";
+            context.Response.StatusCode = context.Request.Headers[RouteHeaders.ClusterId] == "test/1" ? 421 : 200;
             return Task.CompletedTask;
         });
 

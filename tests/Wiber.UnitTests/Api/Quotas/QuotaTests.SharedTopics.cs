@@ -1,6 +1,7 @@
 using System.Text;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Background.Delays;
@@ -92,7 +93,7 @@ public sealed partial class QuotaTests
     [Fact]
     public async Task An_open_transaction_does_not_hide_another_teams_mirror_checkpoints()
     {
-        const string Topic = ClusterMirror.CheckpointTopic;
+        const string Topic = TopicName.MirrorCheckpoints;
         using Team shop = await node.AddTeamAsync();
         using Team billing = await node.AddTeamAsync();
         await shop.Client.PublishAsync(Topic, OutgoingMessage.Text("first") with { Key = $"{shop.Name}/0" });
@@ -111,7 +112,7 @@ public sealed partial class QuotaTests
     [Fact]
     public async Task A_team_reaches_only_its_own_mirror_checkpoints()
     {
-        const string Topic = ClusterMirror.CheckpointTopic;
+        const string Topic = TopicName.MirrorCheckpoints;
         using Team shop = await node.AddTeamAsync();
         await shop.Admin.PublishAsync(Topic, OutgoingMessage.Text("bank") with { Key = "bank/0" });
         await shop.Client.PublishAsync(Topic, OutgoingMessage.Text("own") with { Key = $"{shop.Name}/0" });

@@ -2,6 +2,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Configuration;
+using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
@@ -29,7 +30,7 @@ public sealed class TeamsNode : GuardedNode
         string name = $"team{++_teams}x";
         WiberClient admin = ClientOf(TokenOf(ApiRole.Admin));
         TokenChange created = await admin.CreateTokenAsync(
-            new NewToken { Name = name, Role = "admin", Topics = [$"{name}*", ClusterMirror.CheckpointTopic], Groups = [$"{name}*"] });
+            new NewToken { Name = name, Role = "admin", Topics = [$"{name}*", TopicName.MirrorCheckpoints], Groups = [$"{name}*"] });
         if (quotas.Length > 0)
         {
             await admin.SetQuotasAsync(name, quotas, [], [], default);

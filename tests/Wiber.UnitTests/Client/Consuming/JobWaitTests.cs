@@ -179,7 +179,7 @@ public sealed class JobWaitTests(SingleNode node) : IClassFixture<SingleNode>, I
     [Fact]
     public async Task A_new_wait_needs_no_timeout_beside_more_long_waits_than_a_poll_holds()
     {
-        JobRange[] jobs = await StartAsync(WiberClient.JobsPerRequest + 2);
+        JobRange[] jobs = await StartAsync(JobPage.JobsMax + 2);
         Task<JobPage?> WaitAsync(JobRange job, bool isLong) =>
             _client.SharedJobPolls.TryWaitAsync(_queue, job, false, 5 * Minute, isLong, _deadline.Token);
 

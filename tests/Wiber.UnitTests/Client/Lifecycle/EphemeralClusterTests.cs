@@ -1,5 +1,6 @@
 using Wiber.Client.Configuration;
 using Wiber.Client.Lifecycle;
+using Wiber.Node.Host;
 
 namespace Wiber.UnitTests.Client.Lifecycle;
 
@@ -26,7 +27,7 @@ public sealed class EphemeralClusterTests : IDisposable
     [Fact]
     public async Task It_is_removed_when_its_process_has_ended()
     {
-        await EphemeralCluster.EndWithAsync(NoProcess, _cluster.FilePath, () => Assert.True(File.Exists(_cluster.FilePath)))
+        await EphemeralWatchdog.WatchAsync(NoProcess, _cluster.FilePath, () => Assert.True(File.Exists(_cluster.FilePath)))
             .WaitAsync(Patience);
         Assert.False(Directory.Exists(Folder));
     }
@@ -34,7 +35,7 @@ public sealed class EphemeralClusterTests : IDisposable
     [Fact]
     public async Task It_is_watched_until_it_is_removed_in_good_order()
     {
-        Task watching = EphemeralCluster.EndWithAsync(Environment.ProcessId, _cluster.FilePath, () => { });
+        Task watching = EphemeralWatchdog.WatchAsync(Environment.ProcessId, _cluster.FilePath, () => { });
         await Task.Delay(TimeSpan.FromSeconds(0.5));
         Assert.False(watching.IsCompleted);
         Assert.True(File.Exists(_cluster.FilePath));
@@ -50,7 +51,7 @@ public sealed class EphemeralClusterTests : IDisposable
         new ClusterConfig("orders", file, "data", new RaftOptions(), _cluster.Nodes).Save();
 
         ArgumentException refusal = await Assert.ThrowsAsync<ArgumentException>(
-            () => EphemeralCluster.EndWithAsync(NoProcess, file, () => { }));
+            () => EphemeralWatchdog.WatchAsync(NoProcess, file, () => { }));
 
         Assert.Contains("its data will not be deleted", refusal.Message, StringComparison.Ordinal);
         Assert.True(File.Exists(file));

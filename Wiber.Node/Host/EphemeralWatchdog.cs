@@ -1,0 +1,102 @@
+using System.Diagnostics;
+using System.Globalization;
+using Wiber.Client.Configuration;
+using Wiber.Client.Files;
+using Wiber.Client.Lifecycle;
+using Wiber.Client.Processes;
+
+namespace Wiber.Node.Host;
+
+/// <summary>Runs instead of a node, and removes an ephemeral cluster when the process that created it exits.</summary>
+internal static class EphemeralWatchdog
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
+    /// <param name="processId">The process that made the cluster.</param>
+    /// <param name="configPath">The cluster's file.</param>
+    /// <returns>The exit code.</returns>
+    public static async Task<int> RunAsync(string processId, string configPath)
+    {
+        if (!int.TryParse(processId, NumberStyles.None, CultureInfo.InvariantCulture, out int pid))
+        {
+            Console.Error.WriteLine($"{DetachedNode.EndWithOption} requires a process id, not \"{processId}\"");
+            return ExitCode.Usage;
+        }
+
+        using IDisposable? files = ProgramHold.TryHold(AppContext.BaseDirectory);
+        try
+        {
+            await WatchAsync(pid, configPath, Detachment.LeaveGroup);
+            return ExitCode.Done;
+        }
+        catch (Exception error) when (error is ArgumentException or ClusterConfigException)
+        {
+            Console.Error.WriteLine(error.Message);
+            return ExitCode.Usage;
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException or TimeoutException)
+        {
+            Console.Error.WriteLine(error.Message);
+            return ExitCode.Failed;
+        }
+    }
+
+    /// <summary>Waits until the owner exits, and then kills the nodes and deletes their folder.</summary>
+    /// <param name="processId">The owner.</param>
+    /// <param name="configPath">The cluster's file.</param>
+    /// <param name="onWatching">Called once the exit can no longer be missed.</param>
+    /// <exception cref="ArgumentException">The cluster is not ephemeral, so it must not be deleted.</exception>
+    /// <exception cref="ClusterConfigException">The file cannot be read.</exception>
+    public static async Task WatchAsync(int processId, string configPath, Action onWatching)
+    {
+        ClusterConfig config = ClusterConfig.Load(configPath);
+        string folder = Path.GetDirectoryName(config.FilePath)!;
+        if (config.Name != ClusterConfig.EphemeralName || !Path.GetFileName(folder).StartsWith(DetachedNode.EphemeralFolderPrefix, StringComparison.Ordinal))
+        {
+            throw new ArgumentException($"{configPath} is not an ephemeral cluster, so its data will not be deleted", nameof(configPath));
+        }
+
+        string? startToken = ProcessIdentity.StartToken(processId);
+        onWatching();
+        while (startToken is not null && ProcessIdentity.IsAlive(processId, startToken))
+        {
+            if (!File.Exists(config.FilePath))
+            {
+                return;
+            }
+
+            await Task.Delay(PollInterval);
+        }
+
+        // A node that was just being started can appear after the others are gone.
+        do
+        {
+            Array.ForEach(FindNodes(config), Kill);
+            SharedFile.DeleteFolderIfExists(folder);
+            await Task.Delay(PollInterval);
+        }
+        while (FindNodes(config).Length > 0);
+    }
+
+    /// <summary>Includes the nodes that were added later. One that has no pid file yet is found by its command line.</summary>
+    private static int[] FindNodes(ClusterConfig config)
+    {
+        string[] folders = Directory.Exists(config.DataDirectory) ? Directory.GetDirectories(config.DataDirectory) : [];
+        IEnumerable<int> started = folders.Select(NodePidFile.TryReadCurrent).OfType<NodePidFile>().Select(node => node.Pid);
+        return [.. started.Union(RunningNode.FindAll().Where(node => node.ConfigPath == config.FilePath).Select(node => node.Pid))];
+    }
+
+    private static void Kill(int processId)
+    {
+        try
+        {
+            using Process process = Process.GetProcessById(processId);
+            process.Kill();
+            process.WaitForExit(TimeSpan.FromSeconds(10));
+        }
+        catch (Exception error) when (error is ArgumentException or InvalidOperationException)
+        {
+            // It has already exited.
+        }
+    }
+}
