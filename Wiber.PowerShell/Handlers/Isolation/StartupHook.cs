@@ -32,7 +32,7 @@ internal static class StartupHook
         Environment.SetEnvironmentVariable(PipeVariable, null);
         Environment.SetEnvironmentVariable(HooksVariable, others.Length == 0 ? null : others);
         AssemblyLoadContext.Default.Resolving += (context, name) =>
-            name.Name is "Wiber.Client" or "Wiber.Admin"
+            name.Name is "Wiber.Protocol" or "Wiber.Platform" or "Wiber.Client" or "Wiber.Admin"
                 ? context.LoadFromAssemblyPath(Path.Combine(Path.GetDirectoryName(Location)!, $"{name.Name}.dll"))
                 : null;
         TomlynContext.Register();
