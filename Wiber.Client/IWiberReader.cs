@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-
 namespace Wiber.Client;
 
 /// <summary>Defines the reading methods of <see cref="WiberClient"/>, so that tests can substitute them.</summary>

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Wiber.Client.Api;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;

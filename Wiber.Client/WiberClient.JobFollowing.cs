@@ -1,7 +1,5 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client;
 

@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Kafka;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Client;
 

@@ -2,8 +2,6 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Transport;
 
@@ -258,7 +256,7 @@ public sealed partial class WiberClient
             }
         }
 
-        byte[] body = JsonSerializer.SerializeToUtf8Bytes(new JobSelection { Jobs = ranges }, InternalJsonContext.Default.JobSelection);
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(new JobSelectionRequest { Jobs = ranges }, InternalJsonContext.Default.JobSelectionRequest);
         return SendToQueueAsync(
             HttpMethod.Post, queue, $"jobs/{action}", body, WiberJsonContext.Default.JobPage, wait, cancellationToken);
     }

@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 using Wiber.Client.Transport;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Client;
 

@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Client.Publishing;
 
 namespace Wiber.Client;

@@ -1,6 +1,4 @@
 using System.Text.Json;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Publishing;
 using Wiber.Client.Transport;
 

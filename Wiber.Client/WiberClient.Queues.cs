@@ -1,7 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;

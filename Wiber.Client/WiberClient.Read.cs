@@ -2,11 +2,12 @@ using System.Globalization;
 using System.Net.Http.Headers;
 using System.Net.WebSockets;
 using System.Runtime.CompilerServices;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Reading;
 using Wiber.Client.Telemetry;
 using Wiber.Client.Transport;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client;
 

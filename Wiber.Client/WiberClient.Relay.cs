@@ -1,5 +1,4 @@
 using System.Net;
-using Wiber.Client.Api;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;

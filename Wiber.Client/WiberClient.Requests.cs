@@ -1,9 +1,10 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Transport;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Wiber.Client.Api;
 
 namespace Wiber.Client;
 

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Security.Cryptography;
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Transport;
 
 namespace Wiber.Client;

@@ -2,12 +2,13 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Client.Processes;
 using Wiber.Client.Transport;
 using Wiber.Client.Transport.Policy;
+using Wiber.Protocol.Processes;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client;
 

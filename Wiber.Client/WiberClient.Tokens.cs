@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json.Serialization.Metadata;
-using Wiber.Client.Api;
 using Wiber.Client.Reading;
 using Wiber.Client.Transport;
 

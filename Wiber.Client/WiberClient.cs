@@ -2,14 +2,15 @@ using System.Net;
 using System.Net.Security;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
 using Wiber.Client.Transport.Policy;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Security;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client;
 

@@ -1,4 +1,4 @@
-namespace Wiber.Client;
+namespace Wiber.Platform;
 
 /// <summary>
 /// The exception that is thrown when setting up a cluster, a host, a certificate or a service fails. The message states the remedy.

@@ -2,11 +2,10 @@ using System.Collections;
 using System.Globalization;
 using System.Management.Automation;
 using System.Text;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Groups;
 using Wiber.PowerShell.Jobs;
 using Wiber.PowerShell.Parameters;
+using Wiber.Protocol.Text;
 
 namespace Wiber.PowerShell;
 

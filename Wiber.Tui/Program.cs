@@ -1,5 +1,5 @@
-using Wiber.Client.Processes;
-using Wiber.Client.Services;
+using Wiber.Admin.Services;
+using Wiber.Platform.Processes;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
 

@@ -1,10 +1,8 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Telemetry;
-using Wiber.Client.Transport;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Consuming;
 

@@ -1,5 +1,5 @@
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Consuming;
 
@@ -19,7 +19,7 @@ internal sealed class HandlerInvoker(Func<Message, CancellationToken, Task> hand
     public async ValueTask<AttemptError?> InvokeAsync(Message message, CancellationToken abort)
     {
         TimeSpan? timeLimit = ownLimit == Timeout.InfiniteTimeSpan ? null : ownLimit ?? message.Job?.PolicyTimeLimit;
-        using AttemptTimer? limit = timeLimit is null ? null : new AttemptTimer(timeLimit.Value, time, new Transport.LinkedTimeout(time, abort));
+        using AttemptTimer? limit = timeLimit is null ? null : new AttemptTimer(timeLimit.Value, time, new LinkedTimeout(time, abort));
         message.Timer = limit;
         try
         {

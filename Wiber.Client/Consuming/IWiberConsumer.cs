@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-
 namespace Wiber.Client.Consuming;
 
 #pragma warning disable RS0026 // The overloads are those of GroupConsumer.

@@ -1,6 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-
 namespace Wiber.Client.Consuming;
 
 /// <summary>Calls <see cref="GroupConsumerOptions.OnNoPartitions"/> once if other members own all of the partitions.</summary>

@@ -1,8 +1,6 @@
 using System.Buffers;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
-using Wiber.Client.Transport;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Consuming;
 

@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using Wiber.Client.Api;
 
 namespace Wiber.Client.Consuming;
 

@@ -1,5 +1,3 @@
-using Wiber.Client.Api.Groups;
-
 namespace Wiber.Client.Consuming;
 
 /// <summary>The partitions that are a consumer's now.</summary>

@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using Wiber.Client.Api;
 using Wiber.Client.Reading;
 
 namespace Wiber.Client.Consuming;

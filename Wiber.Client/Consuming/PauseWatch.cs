@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Client.Text;
 
 namespace Wiber.Client.Consuming;

@@ -1,7 +1,8 @@
 using System.Globalization;
-using Wiber.Client.Security;
+using Wiber.Client.Diagnostics;
+using Wiber.Protocol.Security;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>Rates the expiry time of a certificate.</summary>
 internal static class CertificateExpiry

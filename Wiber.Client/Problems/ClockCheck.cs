@@ -1,8 +1,8 @@
 using System.Globalization;
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Client.Diagnostics;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>Checks the nodes' clocks, and reports what a wrong clock still affects.</summary>
 internal sealed class ClockCheck(ClusterSurvey cluster, IClusterAdvice advice)

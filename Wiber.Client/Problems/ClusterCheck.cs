@@ -1,6 +1,6 @@
-using Wiber.Client.Api;
+using Wiber.Client.Diagnostics;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>Computes the list of problems, for Hosting's health check and every front end, from the nodes' statuses. It does no I/O.</summary>
 /// <param name="status">The cluster status.</param>

@@ -1,7 +1,7 @@
 using System.Numerics;
-using Wiber.Client.Api;
+using Wiber.Client.Diagnostics;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>
 /// Which nodes are in touch with each other, by what both ends say. A node that answers its clients may be cut off from the other

@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>Counts the voters that a cluster can rely on. Learners never count.</summary>
 internal sealed class ClusterMargin

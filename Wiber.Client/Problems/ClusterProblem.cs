@@ -1,4 +1,6 @@
-namespace Wiber.Client.Diagnostics;
+using Wiber.Client.Diagnostics;
+
+namespace Wiber.Client.Problems;
 
 /// <summary>A warning or an error, and what its <see cref="ClusterFinding.Target"/> names, so that a view can link to it.</summary>
 internal sealed record ClusterProblem(ClusterFinding Finding, ProblemSubject Subject)

@@ -1,6 +1,6 @@
-using Wiber.Client.Api;
+using Wiber.Client.Diagnostics;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>
 /// Nodes of one configuration that belong to different clusters. The other checks would compare them as one, and advise adding the

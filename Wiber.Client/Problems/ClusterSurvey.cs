@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>The statuses that the checks of a cluster judge, and the facts that several checks derive from them.</summary>
 internal sealed class ClusterSurvey

@@ -1,4 +1,6 @@
-namespace Wiber.Client.Diagnostics;
+using Wiber.Client.Diagnostics;
+
+namespace Wiber.Client.Problems;
 
 /// <summary>Advice in commands of <c>wiber</c>.</summary>
 internal sealed class ConsoleAdvice : IClusterAdvice

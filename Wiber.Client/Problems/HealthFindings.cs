@@ -1,6 +1,6 @@
-using Wiber.Client.Api;
+using Wiber.Client.Diagnostics;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>Turns a node's health verdict and failing background jobs into findings.</summary>
 internal static class HealthFindings

@@ -1,7 +1,7 @@
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Client.Diagnostics;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>Checks that the nodes keep up with the writes.</summary>
 internal sealed class LagCheck(ClusterSurvey cluster, IClusterAdvice advice)

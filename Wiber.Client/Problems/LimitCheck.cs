@@ -1,6 +1,6 @@
-using Wiber.Client.Api;
+using Wiber.Client.Diagnostics;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>Warns about each limit and quota that is 80 % used, once for all nodes that report it.</summary>
 internal static class LimitCheck

@@ -1,6 +1,6 @@
-using Wiber.Client.Api;
+using Wiber.Client.Diagnostics;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>Checks that each node responds, is healthy, reaches its peers and is a member.</summary>
 internal sealed class NodeCheck(ClusterSurvey cluster, IClusterAdvice advice)

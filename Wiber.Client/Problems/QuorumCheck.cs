@@ -1,6 +1,6 @@
-using Wiber.Client.Api;
+using Wiber.Client.Diagnostics;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>Checks that the cluster has a leader, and how many more voters may fail.</summary>
 internal sealed class QuorumCheck(ClusterSurvey cluster, IClusterAdvice advice)

@@ -1,6 +1,6 @@
-using Wiber.Client.Api;
+using Wiber.Client.Diagnostics;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>Checks the nodes' disks and archives.</summary>
 internal sealed class StorageCheck(ClusterSurvey cluster, IClusterAdvice advice)

@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>Offsets that are corrupt on every member, including <paramref name="Last"/>.</summary>
 internal sealed record UnrecoverableRange(string Topic, int Partition, long First, long Last)

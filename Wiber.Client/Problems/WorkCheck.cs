@@ -1,7 +1,7 @@
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Client.Diagnostics;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>Checks the users' work: queues, groups, schedules, tokens, retention and scheduled backups.</summary>
 internal sealed class WorkCheck(ClusterSurvey cluster, IClusterAdvice advice)

@@ -1,8 +1,8 @@
 using System.Globalization;
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Client.Diagnostics;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Client.Problems;
 
 /// <summary>Describes each <see cref="WorkProblem"/> and its remedy.</summary>
 internal static class WorkFindings

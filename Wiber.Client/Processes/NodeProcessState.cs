@@ -1,3 +1,5 @@
+using Wiber.Protocol.Processes;
+
 namespace Wiber.Client.Processes;
 
 /// <summary>Represents the state of a node's process at one moment.</summary>

@@ -1,6 +1,7 @@
 using System.Net;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Client.Transport;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Client.Publishing;
 
@@ -36,7 +37,7 @@ internal static class EncodedBody
         return true;
     }
 
-    /// <summary>Encodes a message for a <see cref="Transport.PublishConnection"/>. Returns false if it needs JSON.</summary>
+    /// <summary>Encodes a message for a <see cref="PublishConnection"/>. Returns false if it needs JSON.</summary>
     public static bool TryEncode(string topic, OutgoingMessage message, PublishIdentity identity, MessageBatchWriter batch)
     {
         if (!TopicName.TryValidate(topic, out _) || identity.Partition < 0)

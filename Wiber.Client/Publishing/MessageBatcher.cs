@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Threading.Channels;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Telemetry;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Client.Publishing;
 

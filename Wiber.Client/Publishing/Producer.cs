@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Telemetry;
 using Wiber.Client.Transport;
 using Wiber.Client.Transport.Policy;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Publishing;
 

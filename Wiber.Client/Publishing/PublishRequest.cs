@@ -1,7 +1,7 @@
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Transport;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Client.Publishing;
 

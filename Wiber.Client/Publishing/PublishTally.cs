@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-
 namespace Wiber.Client.Publishing;
 
 /// <summary>Counts acknowledged messages for a summary. A duplicate is acknowledged, but not stored.</summary>

@@ -1,6 +1,4 @@
 using System.Globalization;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Publishing;
 

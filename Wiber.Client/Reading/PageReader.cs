@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Transport.Policy;
 

@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 
 namespace Wiber.Client.Reading;

@@ -1,4 +1,5 @@
 using Wiber.Client.Transport;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Reading;
 

@@ -1,7 +1,7 @@
 using System.Net.Http.Headers;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Transport;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Client.Security;
 

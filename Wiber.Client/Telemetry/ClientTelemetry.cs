@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using Wiber.Client.Api;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Client.Telemetry;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
-using Wiber.Client.Api;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Transport;
 
@@ -104,7 +104,7 @@ internal sealed record ApiRequest
         {
             // Also where there is nothing in it: a request without content is sent again, and nobody told, when a kept
             // connection breaks.
-            message.Content = new RequestBody(Body, ContentType);
+            message.Content = new TrackedContent(Body, ContentType);
         }
 
         if (Identity is { } identity)
@@ -144,12 +144,12 @@ internal sealed record ApiRequest
 /// A request's body that knows whether any of it was sent. While it was not, the node cannot have acted on the request, however
 /// the attempt ended.
 /// </summary>
-internal sealed class RequestBody : HttpContent
+internal sealed class TrackedContent : HttpContent
 {
     private readonly ReadOnlyMemory<byte> _bytes;
     private volatile bool _wasStarted;
 
-    public RequestBody(ReadOnlyMemory<byte> bytes, string? contentType)
+    public TrackedContent(ReadOnlyMemory<byte> bytes, string? contentType)
     {
         _bytes = bytes;
         Headers.ContentType = contentType is null ? null : new MediaTypeHeaderValue(contentType);

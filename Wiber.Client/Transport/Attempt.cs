@@ -1,6 +1,5 @@
 using System.Net.Http.Headers;
 using System.Net.WebSockets;
-using Wiber.Client.Api;
 using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using Wiber.Client.Api;
 using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;

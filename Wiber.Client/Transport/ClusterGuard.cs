@@ -3,9 +3,8 @@ using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.Client.Transport;
 

@@ -2,9 +2,9 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
-using Wiber.Client.Api;
-using Wiber.Client.Security;
 using Wiber.Client.Transport.Policy;
+using Wiber.Protocol.Security;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Transport;
 

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
-using Wiber.Client.Api;
 using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Transport;
@@ -14,7 +13,7 @@ namespace Wiber.Client.Transport;
 internal sealed class HttpAttempt(PolicyDriver driver, Call call, string? speaker)
 {
     private readonly StrongBox<SocketMeter?> _meter = new();
-    private volatile RequestBody? _body;
+    private volatile TrackedContent? _body;
 
     public async Task<Attempt> SendAsync(HttpMessageInvoker pool, AuthenticationHeaderValue? token, CancellationToken cancellationToken)
     {
@@ -27,7 +26,7 @@ internal sealed class HttpAttempt(PolicyDriver driver, Call call, string? speake
             pending.Route.AddHeaders((name, value) => message.Headers.TryAddWithoutValidation(name, value));
             message.Headers.Authorization = call.Request.IsVerification ? null : token;
             message.Options.Set(Connector.Cause, pending);
-            _body = message.Content as RequestBody;
+            _body = message.Content as TrackedContent;
             MeteredStream.Writer.Value = _meter;
             return await ExchangeAsync(pool, message, pending, abandon.Token).ConfigureAwait(false);
         }

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
-using Wiber.Client.Api;
-using static Wiber.Client.Api.Remedies;
+using static Wiber.Protocol.Api.Remedies;
 
 namespace Wiber.Client.Transport;
 

@@ -3,7 +3,6 @@ using System.Security.Authentication;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Wiber.Client.Api;
 
 namespace Wiber.Client.Transport;
 
@@ -91,7 +90,7 @@ internal static class NodeResponse
         }
 
         int status = (int)response.StatusCode;
-        Problem problem = ReadProblem(body);
+        ProblemDocument problem = ReadProblem(body);
         if (problem.Code == WiberErrorCodes.IdConflict && JsonNode.Parse(body)?["results"] is JsonArray results)
         {
             return new Attempt(AttemptOutcome.Answered) { Answer = Encoding.UTF8.GetBytes(results.ToJsonString()), IdConflict = body };
@@ -123,7 +122,7 @@ internal static class NodeResponse
         _ => AttemptOutcome.Unknown,
     };
 
-    private static Uri? LeaderOf(HttpResponseMessage response, Problem problem, Uri node)
+    private static Uri? LeaderOf(HttpResponseMessage response, ProblemDocument problem, Uri node)
     {
         bool isRedirect = response.StatusCode is HttpStatusCode.TemporaryRedirect or HttpStatusCode.PermanentRedirect;
         if (!isRedirect && problem.Code != WiberErrorCodes.NotLeader)
@@ -140,16 +139,16 @@ internal static class NodeResponse
                 : null;
     }
 
-    private static Problem ReadProblem(byte[] body)
+    private static ProblemDocument ReadProblem(byte[] body)
     {
         try
         {
-            return JsonSerializer.Deserialize(body, WiberJsonContext.Default.Problem) ?? new Problem();
+            return JsonSerializer.Deserialize(body, WiberJsonContext.Default.ProblemDocument) ?? new ProblemDocument();
         }
         catch (JsonException)
         {
             // Not from a node but from something in between; its status says enough.
-            return new Problem();
+            return new ProblemDocument();
         }
     }
 }

@@ -1,4 +1,5 @@
 using Wiber.Client.Transport.Policy;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Transport;
 

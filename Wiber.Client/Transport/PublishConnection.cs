@@ -4,9 +4,9 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Threading.Tasks.Sources;
-using Wiber.Client.Api;
-using Wiber.Client.Messages;
 using Wiber.Client.Transport.Policy;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Transport;
 
@@ -53,7 +53,7 @@ internal sealed class PublishConnection : IDisposable
         // This attempt precedes the retry loop, and must leave it time for another node.
         int timeoutMs = int.CreateSaturating(Math.Min(options.CallTimeout.ToMs() / 2, options.AttemptTimeout.ToMs()));
         ApiRequest request = ApiRequest.Get(PublishFrame.Path, timeoutMs) with { Method = HttpMethod.Post };
-        _createRequest = policy => new PendingRequest(policy.Links, RequestKind.Pipelined, request, node, route);
+        _createRequest = policy => new PendingRequest(policy.Links, PendingKind.Pipelined, request, node, route);
         _sample = () =>
         {
             // Timers overtake a long queue in the thread pool, and the node must not be blamed for a message that is still here.

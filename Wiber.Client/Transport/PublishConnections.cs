@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
-using Wiber.Client.Api;
-using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 using Wiber.Client.Telemetry;
 using Wiber.Client.Transport.Policy;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Transport;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.WebSockets;
-using Wiber.Client.Api;
 using Wiber.Client.Transport.Policy;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Transport;
 
@@ -24,7 +24,7 @@ internal sealed partial class RequestSender
         ApiRequest stream = ApiRequest.Get("/", Timeout.Infinite) with { Wait = wait };
         using var abandon = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         PendingRequest pending = Policy.Begin(
-            policy => new PendingRequest(policy.Links, RequestKind.Stream, stream, node, policy.Links.Resolve(node)), abandon, () => null);
+            policy => new PendingRequest(policy.Links, PendingKind.Stream, stream, node, policy.Links.Resolve(node)), abandon, () => null);
         await Task.Delay(Timeout.InfiniteTimeSpan, Policy.Time, abandon.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Policy.End(pending);
         cancellationToken.ThrowIfCancellationRequested();

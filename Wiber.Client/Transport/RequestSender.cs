@@ -1,7 +1,7 @@
-using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Client.Telemetry;
 using Wiber.Client.Transport.Policy;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Transport;
 

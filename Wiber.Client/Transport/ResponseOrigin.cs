@@ -1,5 +1,5 @@
 using System.Net.Http.Headers;
-using Wiber.Client.Api;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Transport;
 

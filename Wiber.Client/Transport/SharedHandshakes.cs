@@ -1,5 +1,6 @@
 using System.Net;
 using Wiber.Client.Transport.Policy;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Transport;
 

@@ -1,4 +1,3 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Forwarding;
@@ -13,6 +12,7 @@ using Wiber.Node.Api.Tokens;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Api.Transactions;
 using Wiber.Node.Api.Watching;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api;
 

@@ -2,11 +2,11 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Wiber.Client.Configuration;
-using Wiber.Client.Measuring;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Peers;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.Node.Api;
 

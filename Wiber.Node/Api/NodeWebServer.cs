@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Wiber.Client.Configuration;
-using Wiber.Client.Security.Accounts;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Compatibility.Chat;
@@ -28,6 +27,7 @@ using Wiber.Node.Api.Topics;
 using Wiber.Node.Api.Watching;
 using Wiber.Node.Metrics;
 using Wiber.Node.Peers;
+using Wiber.Platform.Security.Accounts;
 
 namespace Wiber.Node.Api;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Wiber.Client.Text;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Node.Api;
 

@@ -1,11 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Watching;
 using Wiber.Node.Peers;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api;
 

@@ -1,6 +1,5 @@
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Security;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Background;
 

@@ -1,6 +1,6 @@
 namespace Wiber.Node.Broker;
 
-/// <summary>What applying an entry came to. The numbers go into <see cref="LogHash"/>: never change one.</summary>
+/// <summary>What applying an entry came to. The numbers go into <see cref="RollingHash"/>: never change one.</summary>
 internal enum ApplyStatus
 {
     /// <summary>The entry holds nothing for the broker.</summary>

@@ -26,7 +26,7 @@ internal readonly record struct DigestHash(long Value)
         ulong hash = (ulong)Value;
         foreach (long value in values)
         {
-            hash = LogHash.Mix(hash, (ulong)value);
+            hash = RollingHash.Mix(hash, (ulong)value);
         }
 
         return new DigestHash((long)hash);

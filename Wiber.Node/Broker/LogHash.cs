@@ -7,10 +7,10 @@ namespace Wiber.Node.Broker;
 /// A rolling hash over everything that was applied, up to and with <paramref name="Index"/>. Nodes with equal indexes must have
 /// equal hashes; a difference means that their states went apart.
 /// </summary>
-internal readonly record struct LogHash(LogIndex Index, ulong Hash)
+internal readonly record struct RollingHash(LogIndex Index, ulong Hash)
 {
     /// <summary>The hash before the first entry.</summary>
-    public static readonly LogHash Start = new(LogIndex.Zero, 0);
+    public static readonly RollingHash Start = new(LogIndex.Zero, 0);
 
     /// <summary>The output function of SplitMix64 (Steele, Lea, Flood 2014): every input bit reaches every output bit.</summary>
     public static ulong Mix(ulong hash, ulong value)

@@ -74,7 +74,7 @@ internal static class ClaimAgreement
     /// if too few of them know of the latest reign.
     /// </summary>
     public static (ClockInterval Interval, ulong Reign)? Find(
-        long nowUs, ClusterView view, IReadOnlyCollection<ClusterTimeClaim> claims, int claimsMin, DriftLimit drift)
+        long nowUs, ClockGroup view, IReadOnlyCollection<ClusterTimeClaim> claims, int claimsMin, DriftLimit drift)
     {
         ClusterTimeClaim[] known = [.. claims.Where(claim => view.Voters.Contains(claim.Source))];
         ulong reign = known.Select(claim => claim.Reign).DefaultIfEmpty().Max();

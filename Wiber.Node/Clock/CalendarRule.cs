@@ -35,7 +35,7 @@ internal sealed class CalendarRule(string self)
     /// <param name="steppedUs">See <see cref="SynchronizedClock.SteppedUs"/>.</param>
     /// <param name="peers">The other members.</param>
     /// <param name="reference">The time of the NTP servers minus the monotonic clock. It corrects the wall clocks.</param>
-    public long? Decide(long nowUs, ClusterView view, ClockLine clock, long steppedUs, IEnumerable<PeerClock> peers, ClockInterval? reference)
+    public long? Decide(long nowUs, ClockGroup view, ClockLine clock, long steppedUs, IEnumerable<PeerClockEstimate> peers, ClockInterval? reference)
     {
         long IgnoreSmall(long us) => Math.Abs(us - steppedUs) < StepUsMin ? steppedUs : us;
 
@@ -58,11 +58,11 @@ internal sealed class CalendarRule(string self)
     }
 
     /// <summary>Whether the latest round found a majority of the wall clocks at this node's own.</summary>
-    public bool ConfirmsWall(ClockMoment now, ClusterView view, IEnumerable<PeerClock> peers) =>
+    public bool ConfirmsWall(ClockMoment now, ClockGroup view, IEnumerable<PeerClockEstimate> peers) =>
         FindRange(now.MonotonicUs, view, peers)?.FarthestUs(now.DifferenceUs) < StepUsMin;
 
     /// <summary>Uses only the latest round. Two clocks that were wrong at different times are not a majority.</summary>
-    private ClockInterval? FindRange(long nowUs, ClusterView view, IEnumerable<PeerClock> peers)
+    private ClockInterval? FindRange(long nowUs, ClockGroup view, IEnumerable<PeerClockEstimate> peers)
     {
         if (_roundStart is not { } start)
         {

@@ -10,7 +10,7 @@ internal sealed class ClockDiscipline
     private const int OffsetsMax = 100;
     private const int SettledSamples = 6;
 
-    private readonly SortedDictionary<string, PeerClock> _peers = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, PeerClockEstimate> _peers = new(StringComparer.Ordinal);
     private readonly Queue<long> _offsets = new();
     private readonly SynchronizedClock _clock;
     private readonly DisciplineOptions _options;
@@ -48,7 +48,7 @@ internal sealed class ClockDiscipline
 
         foreach (string name in names)
         {
-            _peers.TryAdd(name, new PeerClock(name, _clock.Drift));
+            _peers.TryAdd(name, new PeerClockEstimate(name, _clock.Drift));
         }
     }
 
@@ -58,7 +58,7 @@ internal sealed class ClockDiscipline
     /// </summary>
     public long Add(string peer, ClockExchange sample, ClockAnnouncement announcement)
     {
-        if (!_peers.TryGetValue(peer, out PeerClock? clock))
+        if (!_peers.TryGetValue(peer, out PeerClockEstimate? clock))
         {
             return 0;
         }
@@ -70,7 +70,7 @@ internal sealed class ClockDiscipline
     /// <summary>A peer did not answer.</summary>
     public void Miss(string peer)
     {
-        if (_peers.TryGetValue(peer, out PeerClock? clock))
+        if (_peers.TryGetValue(peer, out PeerClockEstimate? clock))
         {
             clock.Miss();
         }
@@ -82,7 +82,7 @@ internal sealed class ClockDiscipline
     public void SetReference(ClusterTimeRange? reference) => _reference = reference;
 
     /// <summary>Decides anew, and sets the clock.</summary>
-    public ClockVerdict Decide(ClockMoment now, ClusterView view)
+    public ClockVerdict Decide(ClockMoment now, ClockGroup view)
     {
         _clock.PeersSettled = [.. _peers.Values.Where(peer => view.Voters.Contains(peer.Name)).Select(peer => peer.Settled)];
         ClockSetting? own = _clock.Setting;
@@ -112,7 +112,7 @@ internal sealed class ClockDiscipline
     }
 
     /// <summary>A round is over, and was decided upon.</summary>
-    public void EndRound(ClockMoment now, ClusterView view)
+    public void EndRound(ClockMoment now, ClockGroup view)
     {
         _calendar.EndRound();
         _clock.IsWallConfirmed = _peers.Values.All(peer => peer.Claim is null) && _calendar.ConfirmsWall(now, view, _peers.Values);
@@ -133,7 +133,7 @@ internal sealed class ClockDiscipline
             _offsets.Dequeue();
         }
 
-        bool IsHeardVoter(PeerClock peer) => peer.IsReached && view.Voters.Contains(peer.Name);
+        bool IsHeardVoter(PeerClockEstimate peer) => peer.IsReached && view.Voters.Contains(peer.Name);
     }
 
     /// <summary>The clock and what it rests on, for people.</summary>
@@ -142,7 +142,7 @@ internal sealed class ClockDiscipline
         long nowUs = now.MonotonicUs;
         ClockSetting? setting = _clock.Setting;
         long offsetUs = setting is null ? 0 : setting.Line.OffsetUs(nowUs) + _clock.SteppedUs - now.DifferenceUs;
-        PeerClock? source = _verdict.Source is { } name ? _peers.GetValueOrDefault(name) : null;
+        PeerClockEstimate? source = _verdict.Source is { } name ? _peers.GetValueOrDefault(name) : null;
         return new ClockStatus
         {
             State = _verdict.State,
@@ -167,7 +167,7 @@ internal sealed class ClockDiscipline
         };
     }
 
-    private void DecideCalendar(ClockMoment now, ClusterView view)
+    private void DecideCalendar(ClockMoment now, ClockGroup view)
     {
         long nowUs = now.MonotonicUs;
         if (_clock.Setting is { } setting
@@ -204,13 +204,13 @@ internal sealed class ClockDiscipline
     private ClockAnnouncement? FindBestPeer() => _peers.Values.Where(peer => peer.Claim is not null).Select(peer => peer.Announced!)
         .OrderByDescending(each => each.Reign).ThenBy(each => each.BoundUs).FirstOrDefault();
 
-    private Client.Api.PeerClock Describe(PeerClock peer, ClockMoment now, ClockSetting? setting)
+    private PeerClock Describe(PeerClockEstimate peer, ClockMoment now, ClockSetting? setting)
     {
         long nowUs = now.MonotonicUs;
         ClockInterval? offset = peer.Window.FindOffset(nowUs);
         long? peerUs = peer.Window.EstimateOffset(nowUs);
         long outsideUs = _verdict.Outside.GetValueOrDefault(peer.Name);
-        return new Client.Api.PeerClock
+        return new PeerClock
         {
             Node = peer.Name,
             OffsetUs = setting is null
@@ -249,7 +249,7 @@ internal sealed record ClockVerdict(ClockState State)
 /// <param name="IsLeading">Whether this node leads.</param>
 /// <param name="Term">Its term.</param>
 /// <param name="Voters">The names of those who vote, this node among them if it does.</param>
-internal sealed record ClusterView(bool IsLeading, ulong Term, IReadOnlyCollection<string> Voters)
+internal sealed record ClockGroup(bool IsLeading, ulong Term, IReadOnlyCollection<string> Voters)
 {
     /// <summary>The timestamp of the last log entry.</summary>
     public Timestamp Latest { get; init; }

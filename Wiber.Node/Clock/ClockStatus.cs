@@ -78,7 +78,7 @@ internal sealed record ClockStatus
     public IReadOnlyList<NtpMeasurement> NtpServers { get; init; } = [];
 
     /// <summary>The other members, in the order of their names.</summary>
-    public required IReadOnlyList<Client.Api.PeerClock> Peers { get; init; }
+    public required IReadOnlyList<PeerClock> Peers { get; init; }
 }
 
 /// <summary>What a node's synchronized clock rests on.</summary>

@@ -16,7 +16,7 @@ internal sealed class FollowerRule(string self, DriftLimit drift)
     private (ulong Reign, long SentUs) _considered;
     private int _firstTries;
 
-    public ClockVerdict Decide(ClockMoment now, ClusterView view, ClockSetting? own, IReadOnlyCollection<PeerClock> peers)
+    public ClockVerdict Decide(ClockMoment now, ClockGroup view, ClockSetting? own, IReadOnlyCollection<PeerClockEstimate> peers)
     {
         ClockSetting? resigned = own is { IsLeading: true } ? Resign(own, now.MonotonicUs) : null;
         own = resigned ?? own;
@@ -74,7 +74,7 @@ internal sealed class FollowerRule(string self, DriftLimit drift)
     /// What a majority of the voters agrees on without the leader and contradicts it, if more of them do than agree with it.
     /// </summary>
     private ClockInterval? FindOutvoting(
-        long nowUs, ClusterView view, ClockInterval led, ClockInterval? predicted, IEnumerable<ClusterTimeClaim> others)
+        long nowUs, ClockGroup view, ClockInterval led, ClockInterval? predicted, IEnumerable<ClusterTimeClaim> others)
     {
         List<ClockInterval> voices = [.. others.Select(claim => claim.Range.At(nowUs, drift))];
         if (predicted is { } own && view.Voters.Contains(self))
@@ -109,7 +109,7 @@ internal sealed class FollowerRule(string self, DriftLimit drift)
     /// <summary>
     /// No leader is reached, and this node knows nothing: what a majority of the voters says is better than that.
     /// </summary>
-    private ClockVerdict FollowMajority(ClockMoment now, ClusterView view, IReadOnlyCollection<ClusterTimeClaim> claims)
+    private ClockVerdict FollowMajority(ClockMoment now, ClockGroup view, IReadOnlyCollection<ClusterTimeClaim> claims)
     {
         if (ClaimAgreement.Find(now.MonotonicUs, view, claims, view.Majority, drift) is not { } agreed)
         {
@@ -128,7 +128,7 @@ internal sealed class FollowerRule(string self, DriftLimit drift)
     }
 
     private ClockSetting Follow(
-        PeerClock peer, ClusterTimeClaim leader, ClockInterval accepted, ClockSetting? own, long nowUs)
+        PeerClockEstimate peer, ClusterTimeClaim leader, ClockInterval accepted, ClockSetting? own, long nowUs)
     {
         long estimateUs = accepted.Clamp(peer.Window.EstimateOffset(nowUs)!.Value + peer.Announced!.ClusterOffsetUs!.Value);
         long ratePpb = (long)Math.Clamp(peer.Window.FindPpb() ?? 0, -drift.ClusterPpbMax, drift.ClusterPpbMax);

@@ -22,9 +22,9 @@ internal sealed class LeaderRule(string self, DisciplineOptions options, DriftLi
     /// <param name="steppedUs">See <see cref="SynchronizedClock.SteppedUs"/>.</param>
     public ClockVerdict Decide(
         ClockMoment now,
-        ClusterView view,
+        ClockGroup view,
         ClockSetting? own,
-        IReadOnlyCollection<PeerClock> peers,
+        IReadOnlyCollection<PeerClockEstimate> peers,
         ClockInterval? reference,
         long steppedUs)
     {
@@ -33,7 +33,7 @@ internal sealed class LeaderRule(string self, DisciplineOptions options, DriftLi
             (_term, _beganUs) = (view.Term, now.MonotonicUs);
         }
 
-        PeerClock[] heard = [.. peers.Where(peer => peer.IsReached && view.Voters.Contains(peer.Name))];
+        PeerClockEstimate[] heard = [.. peers.Where(peer => peer.IsReached && view.Voters.Contains(peer.Name))];
         if (own is { IsLeading: true } && own.Reign == view.Term)
         {
             return Judge(now, view, own, heard) with { Setting = Steer(now, view, own, heard, reference, steppedUs) };
@@ -47,7 +47,7 @@ internal sealed class LeaderRule(string self, DisciplineOptions options, DriftLi
             : new ClockVerdict(ClockState.Leading) { Setting = beginning, Source = self };
     }
 
-    private ClockSetting? FindBeginning(ClockMoment now, ClusterView view, PeerClock[] heard)
+    private ClockSetting? FindBeginning(ClockMoment now, ClockGroup view, PeerClockEstimate[] heard)
     {
         bool areAllHeard = view.Voters.All(voter => voter == self || heard.Any(peer => peer.Name == voter));
         bool isPatient = now.MonotonicUs - _beganUs < PatienceUs;
@@ -72,7 +72,7 @@ internal sealed class LeaderRule(string self, DisciplineOptions options, DriftLi
             : Math.Max(times[^majority], Math.Min(logUs, times[majority - 1]));
     }
 
-    private static ClockSetting Begin(ClockMoment now, ClusterView view, long offsetUs, long boundUs) => new()
+    private static ClockSetting Begin(ClockMoment now, ClockGroup view, long offsetUs, long boundUs) => new()
     {
         Line = ClockLine.Straight(now.MonotonicUs, offsetUs),
         Reign = view.Term,
@@ -82,7 +82,7 @@ internal sealed class LeaderRule(string self, DisciplineOptions options, DriftLi
     };
 
     /// <summary>Who contradicts cluster time, this node itself if a majority agrees on another one.</summary>
-    private ClockVerdict Judge(ClockMoment now, ClusterView view, ClockSetting own, PeerClock[] heard)
+    private ClockVerdict Judge(ClockMoment now, ClockGroup view, ClockSetting own, PeerClockEstimate[] heard)
     {
         long offsetUs = own.Line.OffsetUs(now.MonotonicUs);
         var exact = new ClockInterval(offsetUs, offsetUs);
@@ -109,7 +109,7 @@ internal sealed class LeaderRule(string self, DisciplineOptions options, DriftLi
     /// Moves cluster time, slowly and at one rate, until it lies within what the wall clocks or the external servers agree on.
     /// </summary>
     private ClockSetting? Steer(
-        ClockMoment now, ClusterView view, ClockSetting own, PeerClock[] heard, ClockInterval? reference, long steppedUs)
+        ClockMoment now, ClockGroup view, ClockSetting own, PeerClockEstimate[] heard, ClockInterval? reference, long steppedUs)
     {
         ClockInterval? goal = reference ?? (heard.Length + 1 >= view.Majority ? WallAgreement.Of(Walls(now, heard)) : null);
         long offsetUs = own.Line.OffsetUs(now.MonotonicUs);
@@ -122,7 +122,7 @@ internal sealed class LeaderRule(string self, DisciplineOptions options, DriftLi
             : own with { Line = ClockLine.Straight(now.MonotonicUs, offsetUs, ratePpb) };
     }
 
-    private List<ClockInterval> Walls(ClockMoment now, IEnumerable<PeerClock> heard) =>
+    private List<ClockInterval> Walls(ClockMoment now, IEnumerable<PeerClockEstimate> heard) =>
     [
         ClockInterval.Around(now.DifferenceUs, options.WallErrorUs),
         .. heard.Select(peer => peer.FindWall(now.MonotonicUs)!.Value.Widen(options.WallErrorUs)),

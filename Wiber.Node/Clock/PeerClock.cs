@@ -1,7 +1,7 @@
 namespace Wiber.Node.Clock;
 
 /// <summary>What is known of another node's clocks from the exchanges with it.</summary>
-internal sealed class PeerClock(string name, DriftLimit drift)
+internal sealed class PeerClockEstimate(string name, DriftLimit drift)
 {
     private ClockAnnouncement? _latest;
 

@@ -14,7 +14,7 @@ internal sealed class AccessServices : IAsyncDisposable
     private readonly VersionGate _version;
     private readonly Leadership _leadership;
     private readonly ReadGate _gate;
-    private readonly StallWatch _stall;
+    private readonly ReplicaStallWatch _stall;
     private readonly TokenPeers _peers;
 
     public AccessServices(DaemonParts parts, NodeData data, ReplicaHost replica, NodeAddresses addresses, PeerClient client)
@@ -23,7 +23,7 @@ internal sealed class AccessServices : IAsyncDisposable
         _version = new VersionGate(() => VersionGate.IsRaising(data.Broker, replica.Loop));
         _leadership = new Leadership(replica.Loop, addresses, _version, electionMs);
         _gate = new ReadGate(replica.Loop, _leadership, replica.Applier, data.Broker, parts.Stopping);
-        _stall = new StallWatch(replica.GetStatus, () => replica.AppliedIndex, electionMs);
+        _stall = new ReplicaStallWatch(replica.GetStatus, () => replica.AppliedIndex, electionMs);
         _peers = new TokenPeers(data.Self, replica.Loop, addresses, client);
         if (parts.Security.Tokens is { } store)
         {

@@ -1,5 +1,4 @@
 using Wiber.Client.Configuration;
-using Wiber.Client.Services;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Tokens;
@@ -19,6 +18,7 @@ using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Space;
+using Wiber.Platform.Files;
 
 namespace Wiber.Node.Host;
 
@@ -149,7 +149,7 @@ internal sealed class DaemonNode : IAsyncDisposable
     private (PeerNetwork, PeerClient) Connect(NodeAddresses addresses, SynchronizedClock clock)
     {
         var self = new Member(_data.Self, MemberRole.Voter, Config.Host, Config.Port, Config.PeerPort);
-        NodeAddress own = addresses.Own(self);
+        NodeEndpoints own = addresses.Own(self);
         addresses.NoteFound(Config.Id, own);
         var traffic = new PeerTraffic(self.Id, new PeerIsolation(), new PeerMessageLog(() => clock.Read().TimeUs, () => Environment.TickCount64));
         PeerLiveness liveness = PeerLiveness.For(Cluster.Raft.ElectionTimeoutMsMax);

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
-using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
 
 namespace Wiber.Node.Host;
 

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Lifecycle;
-using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.Node.Host;
 

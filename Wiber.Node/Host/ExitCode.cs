@@ -1,8 +1,8 @@
-using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Storage;
+using Wiber.Platform.Backups;
 
 namespace Wiber.Node.Host;
 

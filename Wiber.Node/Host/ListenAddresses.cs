@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Wiber.Client.Configuration;
+using Wiber.Protocol.Configuration;
 
 namespace Wiber.Node.Host;
 

@@ -2,9 +2,8 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Threading.Channels;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Logs;
+using Wiber.Platform.Logs;
 
 namespace Wiber.Node.Host;
 

@@ -1,8 +1,9 @@
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Node.Storage.Space;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.Node.Host;
 

@@ -1,8 +1,8 @@
-using Wiber.Client.Files;
 using Wiber.Node.Background.Digests;
 using Wiber.Node.Background.Recovery;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Storage;
+using Wiber.Protocol.Files;
 
 namespace Wiber.Node.Host;
 

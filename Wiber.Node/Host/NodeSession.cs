@@ -1,9 +1,10 @@
 using System.Net;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Node.Background;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Space;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.Node.Host;
 

@@ -1,6 +1,5 @@
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.Node.Host;
 

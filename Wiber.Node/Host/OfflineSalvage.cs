@@ -1,9 +1,9 @@
-using Wiber.Client.Backups;
-using Wiber.Client.Processes;
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Background.Salvaging;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Space;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.Node.Host;
 

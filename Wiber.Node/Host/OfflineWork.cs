@@ -1,6 +1,5 @@
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
@@ -10,6 +9,8 @@ using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.Node.Host;
 

@@ -1,6 +1,7 @@
 using System.Net;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Configuration;
 
 namespace Wiber.Node.Host;
 

@@ -1,9 +1,8 @@
-using Wiber.Client.Lifecycle;
-using Wiber.Client.Processes;
-using Wiber.Client.Services;
-using Wiber.Client.Text;
 using Wiber.Node;
 using Wiber.Node.Host;
+using Wiber.Platform.Files;
+using Wiber.Platform.Processes;
+using Wiber.Platform.Text;
 
 StandardDescriptor.ReserveClosed();
 MallocArenas.Limit();

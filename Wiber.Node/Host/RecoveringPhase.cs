@@ -1,12 +1,12 @@
 using System.Net.Sockets;
 using Wiber.Client.Configuration;
-using Wiber.Client.Measuring;
-using Wiber.Client.Security.Accounts;
 using Wiber.Node.Api;
 using Wiber.Node.Background.Recovery;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Platform.Measuring;
+using Wiber.Platform.Security.Accounts;
 
 namespace Wiber.Node.Host;
 
@@ -27,7 +27,7 @@ internal sealed class RecoveringPhase(NodeSession session, ClusterConfig current
     {
         await using NodeSecurity security = NodeSecurity.Load(Cluster, Node, session.Logger);
         var addresses = new NodeAddresses(Cluster, () => current.Nodes);
-        NodeAddress own = addresses.At(Node.Host, Node.Port, Node.PeerPort);
+        NodeEndpoints own = addresses.At(Node.Host, Node.Port, Node.PeerPort);
         using var client = new PeerClient(new NodeId(Node.Id), own, new PeerIsolation(), new PeerConnector(security.Tls), security.PeerSecret);
         RecoveryParts parts = CreateParts(new LogPeers(addresses, client, stop));
         session.Disk.Verify();
@@ -48,7 +48,7 @@ internal sealed class RecoveringPhase(NodeSession session, ClusterConfig current
     /// <summary>The server cannot check tokens, so a cluster that has them reveals no topic names.</summary>
     private static string Describe(FolderRecovery recovery, NodeSecurity security) =>
         (recovery.Wait?.Reason ?? "it is repairing its files")
-        + (recovery.Fault is not Fault.Conflict conflict ? ""
+        + (recovery.Fault is not DataFault.Conflict conflict ? ""
             : security.Tokens is null ? $". At stake: {conflict.Mark.Offsets}"
             : ". The node's log lists the offsets, and so does `wiber doctor` on its host");
 

@@ -1,14 +1,13 @@
-using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
-using Wiber.Client.Services;
 using Wiber.Node.Background.Recovery;
 using Wiber.Node.Background.Salvaging;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Platform.Backups;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.Node.Host;
 
@@ -72,7 +71,7 @@ internal sealed class ReplacedData(ClusterConfig cluster, NodeConfig node, bool 
         {
             await using NodeSecurity security = NodeSecurity.Load(cluster, node, logger);
             var addresses = new NodeAddresses(cluster);
-            NodeAddress own = addresses.At(node.Host, node.Port, node.PeerPort);
+            NodeEndpoints own = addresses.At(node.Host, node.Port, node.PeerPort);
             using var client = new PeerClient(new NodeId(node.Id), own, new PeerIsolation(), new PeerConnector(security.Tls), security.PeerSecret);
             return new LogPeers(addresses, client, cancellationToken).Ask(others, default);
         }

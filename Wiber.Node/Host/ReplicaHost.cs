@@ -65,7 +65,7 @@ internal sealed class ReplicaHost : IReplicaHost, IAsyncDisposable
 
     public void OnRoleChanged(RoleChange change) => _roles.Write(change);
 
-    public void OnEvent(Client.Api.RaftEvent happened) => _roles.Write(happened);
+    public void OnEvent(RaftEvent happened) => _roles.Write(happened);
 
     public void OnHandover(NodeId target, string reason) => _roles.WriteHandover(target, reason);
 

@@ -2,7 +2,6 @@ using System.IO.Enumeration;
 using System.Text;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Broker;
@@ -10,6 +9,10 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Platform.Backups;
+using Wiber.Platform.Files;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Host;
 

@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;

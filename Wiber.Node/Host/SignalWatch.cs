@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
 
 namespace Wiber.Node.Host;
 

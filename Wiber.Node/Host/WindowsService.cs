@@ -1,7 +1,7 @@
 using System.Runtime.Versioning;
 using System.ServiceProcess;
-using Wiber.Client.Processes;
 using Wiber.Node.Storage;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.Node.Host;
 

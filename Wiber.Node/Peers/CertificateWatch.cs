@@ -1,6 +1,6 @@
-using Wiber.Client.Diagnostics;
-using Wiber.Client.Files;
 using Wiber.Client.Security;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Peers;
 

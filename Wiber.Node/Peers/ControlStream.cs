@@ -1,6 +1,6 @@
 using System.Threading.Channels;
-using Wiber.Client.Transport;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Peers;
 

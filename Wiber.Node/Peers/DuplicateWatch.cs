@@ -22,7 +22,7 @@ internal sealed class DuplicateWatch(PeerLiveness liveness)
         next.FromAddress.Peers == configured && open.FromAddress.Peers != configured
         && next.Process is not null && string.CompareOrdinal(next.Process, open.Process) < 0;
 
-    public static string Describe(NodeId node, NodeAddress address) =>
+    public static string Describe(NodeId node, NodeEndpoints address) =>
         $"node {node} is already running at {address.Peers.Authority}, and a second process uses a copy of its data folder. "
         + "To clone a cluster, use wiber backup and wiber restore. To move a node, stop it before you copy its folder";
 

@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;

@@ -15,8 +15,8 @@ namespace Wiber.Node.Peers;
 internal sealed class NodeAddresses(ClusterConfig config, Func<IReadOnlyList<NodeConfig>>? nodes = null)
 {
     // All by the nodes' names: of those with the same name the last one counts.
-    private readonly ConcurrentDictionary<string, NodeAddress> _found = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, NodeAddress> _said = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, NodeEndpoints> _found = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, NodeEndpoints> _said = new(StringComparer.Ordinal);
 
     public string Cluster => config.Name;
 
@@ -31,14 +31,14 @@ internal sealed class NodeAddresses(ClusterConfig config, Func<IReadOnlyList<Nod
     /// <summary>Where a node may be reached, the likeliest place first; nothing if nobody says anything of it.</summary>
     /// <param name="name">The node's name.</param>
     /// <param name="member">What the cluster's log says of it, if that is known.</param>
-    public IReadOnlyList<NodeAddress> Of(string name, Member? member)
+    public IReadOnlyList<NodeEndpoints> Of(string name, Member? member)
     {
-        NodeAddress?[] claims = [_found.GetValueOrDefault(name), _said.GetValueOrDefault(name), FindConfigured(name, member)];
+        NodeEndpoints?[] claims = [_found.GetValueOrDefault(name), _said.GetValueOrDefault(name), FindConfigured(name, member)];
         return
         [
-            .. claims.OfType<NodeAddress>()
+            .. claims.OfType<NodeEndpoints>()
                 .GroupBy(claim => claim.Peers, claim => claim.Clients)
-                .Select(same => new NodeAddress(same.Key, same.FirstOrDefault(clients => clients is not null))),
+                .Select(same => new NodeEndpoints(same.Key, same.FirstOrDefault(clients => clients is not null))),
         ];
     }
 
@@ -62,28 +62,28 @@ internal sealed class NodeAddresses(ClusterConfig config, Func<IReadOnlyList<Nod
     }
 
     /// <summary>The address in cluster.toml, or else the one in the log.</summary>
-    public NodeAddress? FindConfigured(string name, Member? member) =>
+    public NodeEndpoints? FindConfigured(string name, Member? member) =>
         FindConfigured(name) is { } configured ? At(configured.Host, configured.Port, configured.PeerPort)
         : member is not null ? At(member.Host, member.Port, member.PeerPort)
         : null;
 
     /// <summary>The address that this node announces to its peers.</summary>
-    public NodeAddress Own(Member self) =>
+    public NodeEndpoints Own(Member self) =>
         At(self.Host, self.Port, self.PeerPort) with { Kafka = KafkaListener.Of(config.FindNode(self.Id.Value)) };
 
     /// <summary>The address with these parts, reached as all nodes are.</summary>
-    public NodeAddress At(string host, int port, int peerPort) => new(ToUri(host, peerPort), ToUri(host, port));
+    public NodeEndpoints At(string host, int port, int peerPort) => new(ToUri(host, peerPort), ToUri(host, port));
 
     /// <summary>A node was reached there.</summary>
-    public void NoteFound(string name, NodeAddress address) => _found[name] = address;
+    public void NoteFound(string name, NodeEndpoints address) => _found[name] = address;
 
     /// <summary>A node called and said where it is reached.</summary>
     /// <returns>
     /// Whether it said something else before, and was not found there yet: then it has moved away from where it was found.
     /// </returns>
-    public bool NoteSaid(string name, NodeAddress address)
+    public bool NoteSaid(string name, NodeEndpoints address)
     {
-        bool hasMoved = _said.TryGetValue(name, out NodeAddress? before)
+        bool hasMoved = _said.TryGetValue(name, out NodeEndpoints? before)
             && before.Peers != address.Peers && _found.GetValueOrDefault(name)?.Peers != address.Peers;
         _said[name] = address;
         if (hasMoved)
@@ -112,7 +112,7 @@ internal sealed class NodeAddresses(ClusterConfig config, Func<IReadOnlyList<Nod
 /// <summary>Where a node is reached, as it says itself with its requests to other nodes, or as others have it.</summary>
 /// <param name="Peers">Where it takes the requests of other nodes.</param>
 /// <param name="Clients">Where it serves clients; null if that is not known.</param>
-internal sealed record NodeAddress(Uri Peers, Uri? Clients)
+internal sealed record NodeEndpoints(Uri Peers, Uri? Clients)
 {
     /// <summary>The Kafka settings that the node announced; null if it has no Kafka port.</summary>
     public KafkaListener? Kafka { get; init; }
@@ -135,7 +135,7 @@ internal sealed record NodeAddress(Uri Peers, Uri? Clients)
     /// <param name="headers">The headers.</param>
     /// <param name="scheme">How nodes are reached.</param>
     /// <param name="address">Its address.</param>
-    public static bool TryRead(IHeaderDictionary headers, string scheme, [NotNullWhen(true)] out NodeAddress? address)
+    public static bool TryRead(IHeaderDictionary headers, string scheme, [NotNullWhen(true)] out NodeEndpoints? address)
     {
         address = null;
         Uri? clients = null;
@@ -145,7 +145,7 @@ internal sealed record NodeAddress(Uri Peers, Uri? Clients)
             return false;
         }
 
-        address = new NodeAddress(peers, clients) { Kafka = KafkaListener.FromHeader(headers[PeerProtocol.FromKafkaHeader]) };
+        address = new NodeEndpoints(peers, clients) { Kafka = KafkaListener.FromHeader(headers[PeerProtocol.FromKafkaHeader]) };
         return true;
     }
 

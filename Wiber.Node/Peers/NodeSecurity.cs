@@ -2,7 +2,8 @@ using System.Security.Cryptography;
 using System.Text;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
-using Wiber.Client.Text;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Node.Peers;
 

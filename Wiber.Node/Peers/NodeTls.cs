@@ -4,8 +4,10 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
 using Wiber.Client.Security;
+using Wiber.Platform.Files;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Peers;
 

@@ -2,10 +2,10 @@ using System.Globalization;
 using System.Security.Authentication;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Wiber.Client.Transport;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Peers;
 
@@ -32,7 +32,7 @@ internal sealed partial class PeerClient : IDisposable
     /// <param name="isolation">Whom it is cut off from.</param>
     /// <param name="connector">Opens the connections.</param>
     /// <param name="secret">The peer secret; null if the cluster has none.</param>
-    public PeerClient(NodeId self, NodeAddress address, PeerIsolation isolation, PeerConnector connector, PeerSecret? secret)
+    public PeerClient(NodeId self, NodeEndpoints address, PeerIsolation isolation, PeerConnector connector, PeerSecret? secret)
     {
         _connector = connector;
         _secret = secret;

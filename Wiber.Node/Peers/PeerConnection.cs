@@ -4,8 +4,8 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Http.Features;
-using Wiber.Client.Security;
-using Wiber.Client.Security.Accounts;
+using Wiber.Platform.Security.Accounts;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Peers;
 

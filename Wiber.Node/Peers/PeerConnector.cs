@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using Wiber.Client.Security;
-using Wiber.Client.Transport;
+using Wiber.Protocol.Security;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Peers;
 

@@ -248,7 +248,7 @@ internal sealed class PeerEndpoint(
 /// <param name="From">The sender, name and disk.</param>
 /// <param name="FromAddress">Where the sender is reached itself: a node that does not know it yet answers there.</param>
 /// <param name="To">Whom the sender means, name and disk: what it says to one disk is not for another.</param>
-internal sealed record PeerHello(string Cluster, uint Group, NodeId From, NodeAddress FromAddress, NodeId To)
+internal sealed record PeerHello(string Cluster, uint Group, NodeId From, NodeEndpoints FromAddress, NodeId To)
 {
     private const int NameCharsMax = 64;
 
@@ -293,7 +293,7 @@ internal sealed record PeerHello(string Cluster, uint Group, NodeId From, NodeAd
         if (!uint.TryParse(headers[PeerProtocol.GroupHeader], NumberStyles.None, CultureInfo.InvariantCulture, out uint group)
             || !TryReadNode(headers, PeerProtocol.FromHeader, PeerProtocol.FromDiskHeader, out NodeId from)
             || !TryReadNode(headers, PeerProtocol.ToHeader, PeerProtocol.ToDiskHeader, out NodeId to)
-            || !NodeAddress.TryRead(headers, scheme, out NodeAddress? address))
+            || !NodeEndpoints.TryRead(headers, scheme, out NodeEndpoints? address))
         {
             return false;
         }

@@ -20,7 +20,7 @@ internal sealed class PeerFence(
             return next(context);
         }
 
-        if (NodeAddress.TryRead(request.Headers, addresses.Scheme, out NodeAddress? address))
+        if (NodeEndpoints.TryRead(request.Headers, addresses.Scheme, out NodeEndpoints? address))
         {
             retired.Note(claim.Id, address, Environment.TickCount64);
         }

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using Wiber.Client;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Peers;
 

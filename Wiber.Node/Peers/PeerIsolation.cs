@@ -50,7 +50,7 @@ internal sealed class PeerIsolation
 
     /// <summary>Cuts this node off from these nodes, and from no others.</summary>
     /// <param name="peers">Where each of them may take the requests of other nodes, by name.</param>
-    public void CutOff(IReadOnlyDictionary<string, IReadOnlyList<NodeAddress>> peers) => _cut = new Cut(
+    public void CutOff(IReadOnlyDictionary<string, IReadOnlyList<NodeEndpoints>> peers) => _cut = new Cut(
         peers.Keys.ToFrozenSet(StringComparer.Ordinal),
         peers.Values.SelectMany(places => places).Select(place => place.Peers.Authority)
             .ToFrozenSet(StringComparer.OrdinalIgnoreCase));

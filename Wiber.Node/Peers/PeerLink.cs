@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Net.Sockets;
 using System.Threading.Channels;
-using Wiber.Client.Transport;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Peers;
 
@@ -211,9 +211,9 @@ internal sealed class PeerLink : IAsyncDisposable
         while (!_stop.IsCancellationRequested)
         {
             bool wasConnected = false;
-            IReadOnlyList<NodeAddress> places = IsOutdated ? [] : _options.FindAddresses();
+            IReadOnlyList<NodeEndpoints> places = IsOutdated ? [] : _options.FindAddresses();
             _failures = _failures.RemoveRange(_failures.Keys.Except(places.Select(place => place.Peers)));
-            foreach (NodeAddress address in places)
+            foreach (NodeEndpoints address in places)
             {
                 wasConnected = await TryStreamAsync(address);
                 if (wasConnected || _stop.IsCancellationRequested)
@@ -229,7 +229,7 @@ internal sealed class PeerLink : IAsyncDisposable
 
     /// <summary>Streams to the peer as long as that goes, if it is there.</summary>
     /// <returns>Whether it was.</returns>
-    private async Task<bool> TryStreamAsync(NodeAddress address)
+    private async Task<bool> TryStreamAsync(NodeEndpoints address)
     {
         var attempt = new Attempt(Time);
         _attempt = attempt;
@@ -258,7 +258,7 @@ internal sealed class PeerLink : IAsyncDisposable
         return attempt.IsConnected;
     }
 
-    private async Task StreamAsync(NodeAddress address, Attempt attempt)
+    private async Task StreamAsync(NodeEndpoints address, Attempt attempt)
     {
         using var ended = new LinkedTimeout(Time, _stop.Token);
         var content = new PeerStreamContent(
@@ -322,7 +322,7 @@ internal sealed class PeerLink : IAsyncDisposable
     /// The pool would give a hanging connection attempt to the next request. If the stream was open and went silent, so have the
     /// connections that carry requests to the same node.
     /// </summary>
-    private void AbortConnections(NodeAddress address, Attempt attempt)
+    private void AbortConnections(NodeEndpoints address, Attempt attempt)
     {
         _options.Connector.Abort(address.Peers);
         if (attempt.IsConnected && address.Clients is { } clients)
@@ -331,7 +331,7 @@ internal sealed class PeerLink : IAsyncDisposable
         }
     }
 
-    private async Task WriteFramesAsync(Stream stream, NodeAddress address, CancellationToken cancellationToken)
+    private async Task WriteFramesAsync(Stream stream, NodeEndpoints address, CancellationToken cancellationToken)
     {
         using var writer = new PeerFrameWriter(_queue.Reader, stream, _options.Hello, () => Version, _traffic, cancellationToken);
         _failures = _failures.Clear();
@@ -397,8 +397,8 @@ internal sealed class PeerLink : IAsyncDisposable
 /// <param name="Liveness">The timeouts.</param>
 internal sealed record PeerLinkOptions(
     PeerHello Hello,
-    Func<IReadOnlyList<NodeAddress>> FindAddresses,
-    Action<NodeAddress> OnFound,
+    Func<IReadOnlyList<NodeEndpoints>> FindAddresses,
+    Action<NodeEndpoints> OnFound,
     PeerSecret? Secret,
     Func<bool> HasInbound,
     PeerConnector Connector,

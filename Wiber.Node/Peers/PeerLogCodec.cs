@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
-using Wiber.Client;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Repair;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Peers;
 

@@ -1,5 +1,5 @@
-using Wiber.Client.Transport;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Peers;
 
@@ -304,7 +304,7 @@ internal sealed class PeerNetwork : IAsyncDisposable
 
     private PeerLink Open(NodeId peer)
     {
-        NodeAddress own = _addresses.Own(_self);
+        NodeEndpoints own = _addresses.Own(_self);
         var options = new PeerLinkOptions(
             new PeerHello(_cluster, _group, _self.Id, own, peer) { Process = Process },
             () => _addresses.Of(peer.Value, _members.Find(peer)),

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json.Serialization;
-using Wiber.Client.Api;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;

@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
-using Wiber.Client.Measuring;
-using Wiber.Client.Security.Accounts;
+using Wiber.Platform.Measuring;
+using Wiber.Platform.Security.Accounts;
 
 namespace Wiber.Node.Peers;
 

@@ -1,5 +1,5 @@
-using Wiber.Client.Transport;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Peers;
 

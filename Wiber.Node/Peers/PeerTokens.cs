@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using Wiber.Client.Api;
 using Wiber.Node.Broker.Commands;
 
 namespace Wiber.Node.Peers;

@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Node.Raft;
 
 namespace Wiber.Node.Peers;
@@ -14,7 +13,7 @@ internal sealed class RetiredPeers(ILogger logger)
     private readonly Lock _gate = new();
     private readonly List<Contact> _contacts = [];
 
-    public void Note(NodeId id, NodeAddress address, long nowMs)
+    public void Note(NodeId id, NodeEndpoints address, long nowMs)
     {
         lock (_gate)
         {
@@ -55,5 +54,5 @@ internal sealed class RetiredPeers(ILogger logger)
         }
     }
 
-    private sealed record Contact(NodeId Id, NodeAddress Address, long FirstMs, long LastMs);
+    private sealed record Contact(NodeId Id, NodeEndpoints Address, long FirstMs, long LastMs);
 }

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Unicode;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 
 namespace Wiber.Node.Raft;

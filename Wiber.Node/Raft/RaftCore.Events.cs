@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-
 namespace Wiber.Node.Raft;
 
 // The core's account of its steps and their reasons. Nothing here decides anything, and a follower that keeps up reports nothing.

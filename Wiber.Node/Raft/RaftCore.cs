@@ -14,7 +14,7 @@ namespace Wiber.Node.Raft;
 /// </remarks>
 public sealed partial class RaftCore
 {
-    private readonly RaftOptions _options;
+    private readonly RaftCoreOptions _options;
     private readonly RaftLog _log;
     private readonly List<LoadRequest> _loads = [];
     private readonly List<ConfirmedRead> _confirmedReads = [];
@@ -24,7 +24,7 @@ public sealed partial class RaftCore
     private int _electionTimeoutTicks;
 
     /// <summary>Starts a node as a follower with what it found on its disk.</summary>
-    public RaftCore(RaftOptions options, PersistentState state)
+    public RaftCore(RaftCoreOptions options, PersistentState state)
     {
         options.Validate();
         _options = options;

@@ -1,7 +1,7 @@
 namespace Wiber.Node.Raft;
 
 /// <summary>The fixed settings of one Raft node. Times are in ticks; the caller decides how long a tick is.</summary>
-public sealed record RaftOptions
+public sealed record RaftCoreOptions
 {
     /// <summary>The Raft group that every record and message belongs to.</summary>
     public required uint Group { get; init; }

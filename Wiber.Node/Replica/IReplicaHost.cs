@@ -23,7 +23,7 @@ internal interface IReplicaHost : IReplicaOutput
     public void OnRoleChanged(RoleChange change);
 
     /// <inheritdoc cref="ReplicaOptions.OnEvent"/>
-    public void OnEvent(Client.Api.RaftEvent happened);
+    public void OnEvent(RaftEvent happened);
 
     /// <inheritdoc cref="ReplicaOptions.OnHandover"/>
     public void OnHandover(NodeId target, string reason);

@@ -197,5 +197,5 @@ internal sealed record ReplicaOptions
     public Action<NodeId, string> OnHandover { get; init; } = (_, _) => { };
 
     /// <summary>Called for each of <see cref="Ready.Events"/>.</summary>
-    public Action<Client.Api.RaftEvent> OnEvent { get; init; } = _ => { };
+    public Action<RaftEvent> OnEvent { get; init; } = _ => { };
 }

@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-
 namespace Wiber.Node.Replica;
 
 /// <summary>The node's last Raft events. The loop adds them, and any thread reads them.</summary>

@@ -61,7 +61,7 @@ internal sealed partial class Replica
     }
 
     /// <summary>How long what this node appended as leader took to be committed. A measurement: decides nothing.</summary>
-    public CommitLatency CommitLatency { get; } = new();
+    public CommitLatencyMeter CommitLatency { get; } = new();
 
     /// <summary>What happened so far. A measurement, too.</summary>
     public ReplicaCounters Counters { get; } = new();

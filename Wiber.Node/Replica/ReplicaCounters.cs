@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using Wiber.Client.Measuring;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Metrics;
 using Wiber.Node.Raft;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.Node.Replica;
 
@@ -144,7 +144,7 @@ internal sealed class ApplyCounters
 /// that take turns, the oldest of which is emptied for what comes next. Counts entries, not the messages in them. Fed by the
 /// loop alone; read by anyone. Nothing is allocated for an entry once the queue has its size.
 /// </summary>
-internal sealed class CommitLatency(TimeProvider time)
+internal sealed class CommitLatencyMeter(TimeProvider time)
 {
     /// <summary>How far back it reaches; up to one slice less right after a turn.</summary>
     public const int WindowMs = 10_000;
@@ -159,7 +159,7 @@ internal sealed class CommitLatency(TimeProvider time)
     private readonly long[] _turns = new long[Slices];
     private readonly long _sliceTicks = time.TimestampFrequency * WindowMs / 1_000 / Slices;
 
-    public CommitLatency()
+    public CommitLatencyMeter()
         : this(TimeProvider.System)
     {
     }

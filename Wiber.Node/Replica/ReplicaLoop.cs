@@ -93,8 +93,8 @@ internal sealed class ReplicaLoop : IAsyncDisposable
     /// <inheritdoc cref="Replica.Counters"/>
     public ReplicaCounters ReplicaCounters => _replica.Counters;
 
-    /// <inheritdoc cref="Node.Replica.CommitLatency"/>
-    public CommitLatency CommitLatency => _replica.CommitLatency;
+    /// <inheritdoc cref="CommitLatencyMeter"/>
+    public CommitLatencyMeter CommitLatency => _replica.CommitLatency;
 
     /// <inheritdoc cref="IReplicaHost.Attach"/>
     public void Attach(Replica replica) => (_replica, _status) = (replica, replica.Status);

@@ -8,7 +8,7 @@ namespace Wiber.Node.Replica;
 /// retired follower raises it too.
 /// </summary>
 /// <remarks>It counts checks instead of measuring time, so a process that was paused is not stalled when it resumes.</remarks>
-internal sealed class StallWatch : IAsyncDisposable
+internal sealed class ReplicaStallWatch : IAsyncDisposable
 {
     private const int CheckMs = 250;
     private const int StallMsMin = 2_000;
@@ -27,7 +27,7 @@ internal sealed class StallWatch : IAsyncDisposable
     /// <param name="status">Returns the replica's status.</param>
     /// <param name="applied">Returns the last applied index.</param>
     /// <param name="electionTimeoutMsMax">An election that needs two rounds is not a stall.</param>
-    public StallWatch(Func<ReplicaStatus> status, Func<LogIndex> applied, int electionTimeoutMsMax)
+    public ReplicaStallWatch(Func<ReplicaStatus> status, Func<LogIndex> applied, int electionTimeoutMsMax)
     {
         _status = status;
         _applied = applied;

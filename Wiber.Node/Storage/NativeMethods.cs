@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
-using Wiber.Client.Files;
+using Wiber.Platform.Files;
 
 namespace Wiber.Node.Storage;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
-using Wiber.Client;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Storage;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Wiber.Client;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Storage;
 

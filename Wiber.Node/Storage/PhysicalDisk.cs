@@ -1,9 +1,10 @@
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
-using Wiber.Client.Files;
-using Wiber.Client.Security;
 using Wiber.Node.Storage.Space;
+using Wiber.Platform.Files;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Files;
 
 namespace Wiber.Node.Storage;
 

@@ -1,4 +1,4 @@
-using Wiber.Client;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Storage;
 

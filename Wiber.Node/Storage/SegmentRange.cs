@@ -1,5 +1,5 @@
-using Wiber.Client;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Storage;
 

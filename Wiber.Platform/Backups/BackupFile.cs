@@ -1,8 +1,8 @@
 using System.Globalization;
-using Wiber.Client.Files;
-using Wiber.Client.Security;
+using Wiber.Platform.Files;
+using Wiber.Platform.Security;
 
-namespace Wiber.Client.Backups;
+namespace Wiber.Platform.Backups;
 
 /// <summary>
 /// Represents a backup file. The file appears under its final name only after it is complete, verified and flushed to disk.

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
+using Wiber.Protocol.Messages;
 
-namespace Wiber.Client.Backups;
+namespace Wiber.Platform.Backups;
 
 /// <summary>Represents a backup frame with verified checksums.</summary>
 /// <param name="Kind">The kind of content.</param>

@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
+using Wiber.Client.Backups;
 
-namespace Wiber.Client.Backups;
+namespace Wiber.Platform.Backups;
 
 /// <summary>Describes a backup. It is stored as JSON in the first frame.</summary>
 internal sealed record BackupManifest

@@ -1,6 +1,7 @@
 using System.Text.Json;
+using Wiber.Protocol.Messages;
 
-namespace Wiber.Client.Backups;
+namespace Wiber.Platform.Backups;
 
 /// <summary>
 /// Reads a backup sequentially, one frame at a time. It verifies every checksum, that no frame is missing, duplicated or out of

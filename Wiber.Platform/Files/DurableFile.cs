@@ -1,8 +1,9 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
-using Wiber.Client.Security;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Files;
 
-namespace Wiber.Client.Files;
+namespace Wiber.Platform.Files;
 
 /// <summary>
 /// Writes files atomically and durably. A reader sees either the old or the new contents, even after a power failure, and the

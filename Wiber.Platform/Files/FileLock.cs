@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Wiber.Client.Files;
+namespace Wiber.Platform.Files;
 
 /// <summary>
 /// Serializes processes that read, modify and replace a file. The lock is on a second file, because replacing the first one

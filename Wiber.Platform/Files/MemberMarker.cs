@@ -1,12 +1,12 @@
 using System.Security.Cryptography;
 using System.Text;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
-using Wiber.Client.Security;
-using Wiber.Client.Setup;
+using Wiber.Platform.Processes;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Services;
+namespace Wiber.Platform.Files;
 
 /// <summary>
 /// A host's record that its node has been a cluster member. It is outside the data folder, because a folder that is lost, or whose disk

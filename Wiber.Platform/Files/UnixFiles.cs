@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 
-namespace Wiber.Client.Files;
+namespace Wiber.Platform.Files;
 
 /// <summary>What the framework does not do with files: syncing a folder, syncing to the end on macOS, and owners.</summary>
 internal static class UnixFiles

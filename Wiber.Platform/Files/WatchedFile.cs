@@ -1,4 +1,7 @@
-namespace Wiber.Client.Files;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Messages;
+
+namespace Wiber.Platform.Files;
 
 /// <summary>
 /// Detects changes to a small file by polling its content. Size and modification time are not enough: a replacement can keep both,

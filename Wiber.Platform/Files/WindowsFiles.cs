@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
 
-namespace Wiber.Client.Files;
+namespace Wiber.Platform.Files;
 
 /// <summary>The file operations of Windows that .NET lacks.</summary>
 [SupportedOSPlatform("windows")]

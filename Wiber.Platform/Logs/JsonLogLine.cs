@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 
-namespace Wiber.Client.Logs;
+namespace Wiber.Platform.Logs;
 
 /// <summary>A line of a node's log.</summary>
 internal sealed record JsonLogLine(string Time, string Level, string Source, string Message)

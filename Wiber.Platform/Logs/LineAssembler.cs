@@ -1,8 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
-using Wiber.Client.Files;
 
-namespace Wiber.Client.Logs;
+namespace Wiber.Platform.Logs;
 
 /// <summary>Puts lines together from pieces that may end anywhere, also within a character.</summary>
 internal sealed class LineAssembler

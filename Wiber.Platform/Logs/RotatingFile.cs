@@ -1,6 +1,6 @@
-using Wiber.Client.Files;
+using Wiber.Protocol.Files;
 
-namespace Wiber.Client.Logs;
+namespace Wiber.Platform.Logs;
 
 /// <summary>Appends to a log file, and renames a full one to <c>NAME.1</c>, <c>NAME.2</c> and so on. Not thread-safe.</summary>
 /// <param name="path">The current file.</param>

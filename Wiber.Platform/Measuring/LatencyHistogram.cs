@@ -1,6 +1,6 @@
 using System.Numerics;
 
-namespace Wiber.Client.Measuring;
+namespace Wiber.Platform.Measuring;
 
 /// <summary>
 /// Records latencies in a histogram with the layout of HdrHistogram (Gil Tene): 128 buckets per power of two, for an error

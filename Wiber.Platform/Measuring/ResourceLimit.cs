@@ -1,4 +1,4 @@
-namespace Wiber.Client.Measuring;
+namespace Wiber.Platform.Measuring;
 
 /// <summary>Tracks the use of a limited resource, such as memory or connections. This type is thread-safe.</summary>
 /// <param name="max">The limit.</param>

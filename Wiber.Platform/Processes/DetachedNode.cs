@@ -1,12 +1,8 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
-using Wiber.Client.Api;
-using Wiber.Client.Configuration;
-using Wiber.Client.Security;
-using Wiber.Client.Transport;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Platform.Processes;
 
 /// <summary>Defines the output with which a node started with <c>--detached</c> signals its launcher.</summary>
 internal static class DetachedNode

@@ -1,8 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Wiber.Client.Files;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Platform.Processes;
 
 /// <summary>
 /// Why a node has exited, as it records in <c>logs/exit.json</c>. The next start deletes the file, so a kill, a crash of the runtime or

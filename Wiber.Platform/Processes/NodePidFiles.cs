@@ -1,7 +1,8 @@
 using System.Text.Json;
-using Wiber.Client.Files;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Platform.Processes;
 
 /// <summary>The operations on a <see cref="NodePidFile"/> that only the node and the operator tools need.</summary>
 internal static class NodePidFiles

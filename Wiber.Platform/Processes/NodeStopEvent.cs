@@ -1,6 +1,7 @@
 using System.Runtime.Versioning;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Platform.Processes;
 
 /// <summary>
 /// Represents the named event, <c>Global\wiber-node-PID-TOKEN</c>, that requests a graceful stop on Windows, which has no

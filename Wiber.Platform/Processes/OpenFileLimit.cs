@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Platform.Processes;
 
 /// <summary>Reads the limit on a process's open file descriptors, which include connections.</summary>
 internal static class OpenFileLimit

@@ -1,11 +1,8 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
-using Wiber.Client.Services;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Platform.Processes;
 
 /// <summary>Checks whether a local port is in use.</summary>
 internal static class PortState

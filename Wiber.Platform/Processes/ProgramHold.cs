@@ -1,4 +1,4 @@
-namespace Wiber.Client.Processes;
+namespace Wiber.Platform.Processes;
 
 /// <summary>Keeps the copy from which a node runs from being deleted. The node and its launcher each hold a file in it open.</summary>
 internal static class ProgramHold

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Platform.Processes;
 
 /// <summary>
 /// Whether a standard stream was given to this process. The number of one that was closed goes to the next file that the runtime

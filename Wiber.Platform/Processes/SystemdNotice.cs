@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Platform.Processes;
 
 /// <summary>Reports the state of a service to systemd, if that started it (sd_notify(3)).</summary>
 internal static class SystemdNotice

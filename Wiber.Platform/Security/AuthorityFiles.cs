@@ -1,6 +1,6 @@
 using Wiber.Client.Configuration;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Platform.Security;
 
 /// <summary>Locates the files of a cluster's own certificate authority (CA).</summary>
 internal static class AuthorityFiles

@@ -1,4 +1,7 @@
-namespace Wiber.Client.Security;
+using Wiber.Client.Security;
+using Wiber.Protocol.Security;
+
+namespace Wiber.Platform.Security;
 
 /// <summary>Represents the permissions of an accepted token until it is revoked.</summary>
 internal sealed class Grant

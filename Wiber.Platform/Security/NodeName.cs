@@ -3,9 +3,8 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Wiber.Client.Files;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Platform.Security;
 
 /// <summary>
 /// Reads and creates the URI subject alternative name that identifies a node in its certificate, alongside its hosts. A host

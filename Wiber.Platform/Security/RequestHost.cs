@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using Wiber.Client.Configuration;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Platform.Security;
 
 /// <summary>
 /// Validates the Host header to prevent DNS rebinding, in which a web page points its own host name at this machine to gain the

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Platform.Security;
 
 /// <summary>Specifies a SCRAM mechanism. The values are Kafka's.</summary>
 internal enum ScramMechanism

@@ -1,8 +1,9 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Wiber.Client.Security;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Platform.Security;
 
 /// <summary>Represents a certificate with its private key and intermediate certificates.</summary>
 internal sealed class ServerCertificate : IDisposable

@@ -1,6 +1,7 @@
-using Wiber.Client.Api;
+using Wiber.Client.Security;
+using Wiber.Protocol.Security;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Platform.Security;
 
 /// <summary>Represents a token as the cluster or a token file stores it.</summary>
 /// <param name="Name">The name of the token, for display and logs.</param>

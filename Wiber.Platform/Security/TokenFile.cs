@@ -1,12 +1,13 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using Wiber.Client.Api;
-using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Text;
+using Wiber.Client.Security;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Configuration;
+using Wiber.Protocol.Security;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Platform.Security;
 
 /// <summary>
 /// Reads and edits the token file. Each line is <c>name role sha256</c>, with the hash as 64 hexadecimal digits; blank lines
@@ -171,7 +172,7 @@ internal static class TokenFile
             if (rules is [var first, .. var rest] && first.StartsWith(ExpiryPrefix, StringComparison.Ordinal))
             {
                 rules = rest;
-                entry = Instant.TryParse(first.AsSpan(ExpiryPrefix.Length), out DateTimeOffset time)
+                entry = InstantText.TryParse(first.AsSpan(ExpiryPrefix.Length), out DateTimeOffset time)
                     ? entry with { ExpiresAt = time }
                     : throw new FormatException("the expiry must be a time such as 2026-01-31T12:00:00Z");
             }

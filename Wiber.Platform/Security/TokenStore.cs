@@ -1,7 +1,8 @@
 using System.Globalization;
-using Wiber.Client.Files;
+using Wiber.Client.Security;
+using Wiber.Platform.Files;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Platform.Security;
 
 /// <summary>
 /// Provides the API tokens from a token file, which is checked for changes every second. Clients whose token is removed or

@@ -2,7 +2,7 @@ using System.Runtime.Versioning;
 using System.Security.AccessControl;
 using System.Security.Principal;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Platform.Security;
 
 /// <summary>Gives files their own access control list (ACL), so that they are never readable through the directory's.</summary>
 [SupportedOSPlatform("windows")]

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Wiber.Client.Text;
+namespace Wiber.Platform.Text;
 
 /// <summary>
 /// Makes <see cref="Console"/> output lossless. On Windows, .NET otherwise converts it to the console code page, even for files

@@ -1,8 +1,8 @@
 using System.Management.Automation;
-using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Backups;
+using Wiber.Admin;
+using Wiber.Admin.Backups;
 using Wiber.Client.Configuration;
+using Wiber.Platform.Backups;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;

@@ -1,9 +1,8 @@
 using System.Collections;
 using System.Management.Automation;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Kafka;
-using Wiber.Client.Lifecycle;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
 using Wiber.PowerShell.Connection;
 
 namespace Wiber.PowerShell.Cluster;

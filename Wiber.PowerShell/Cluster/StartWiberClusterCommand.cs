@@ -1,15 +1,15 @@
 using System.Management.Automation;
-using Wiber.Client.Api;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Setup;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
-using Wiber.Client.Setup;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
 using Wiber.PowerShell.Pipeline;
+using Wiber.Protocol.Text;
 
 namespace Wiber.PowerShell.Cluster;
 
@@ -166,7 +166,7 @@ public sealed class StartWiberClusterCommand : ClusterCommand
 
         if (SlowMotion)
         {
-            Client.Lifecycle.SlowMotion.Apply(config);
+            Wiber.Admin.Lifecycle.SlowMotion.Apply(config);
         }
 
         ClusterStatus? status = null;

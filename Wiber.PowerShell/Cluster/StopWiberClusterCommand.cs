@@ -1,8 +1,7 @@
 using System.Management.Automation;
-using Wiber.Client.Api;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
-using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
 using Wiber.PowerShell.Connection;
 
 namespace Wiber.PowerShell.Cluster;

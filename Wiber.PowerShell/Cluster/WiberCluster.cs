@@ -1,6 +1,6 @@
-using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Kafka;
+using Wiber.Platform.Backups;
 using Wiber.PowerShell.Nodes;
 
 namespace Wiber.PowerShell.Cluster;

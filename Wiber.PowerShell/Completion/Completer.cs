@@ -4,10 +4,9 @@ using System.Management.Automation;
 using System.Management.Automation.Language;
 using System.Security;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Connection;
+using Wiber.Protocol.Text;
 
 namespace Wiber.PowerShell.Completion;
 

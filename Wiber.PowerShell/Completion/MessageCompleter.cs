@@ -1,8 +1,7 @@
 using System.Collections;
+using Wiber.Admin.Reading;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Reading;
 
 namespace Wiber.PowerShell.Completion;
 

@@ -1,11 +1,10 @@
 using System.Management.Automation;
 using System.Security;
+using Wiber.Admin.Diagnostics.Alerts;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics.Alerts;
 using Wiber.Client.Kafka;
-using Wiber.Client.Lifecycle;
 using Wiber.PowerShell.Diagnostics;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Messages;

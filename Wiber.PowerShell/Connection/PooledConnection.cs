@@ -1,7 +1,9 @@
 using System.Collections;
 using Wiber.Client;
-using Wiber.Client.Files;
 using Wiber.Client.Security;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Security;
 
 namespace Wiber.PowerShell.Connection;
 

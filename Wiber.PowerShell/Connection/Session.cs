@@ -1,8 +1,8 @@
 using System.Management.Automation;
 using System.Management.Automation.Runspaces;
 using System.Runtime.CompilerServices;
+using Wiber.Admin.Services;
 using Wiber.Client.Configuration;
-using Wiber.Client.Services;
 using Wiber.PowerShell.Errors;
 
 namespace Wiber.PowerShell.Connection;

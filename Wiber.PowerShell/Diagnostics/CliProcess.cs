@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Management.Automation;
 using System.Runtime.CompilerServices;
 using System.Text;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 using Wiber.Client.Security;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;

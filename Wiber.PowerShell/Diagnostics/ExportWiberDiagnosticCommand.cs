@@ -1,6 +1,6 @@
 using System.Management.Automation;
+using Wiber.Admin.Diagnostics;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;

@@ -1,8 +1,7 @@
 using System.Management.Automation;
 using System.Security.Cryptography;
+using Wiber.Admin.Measuring;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Measuring;
 using Wiber.Client.Messages;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;

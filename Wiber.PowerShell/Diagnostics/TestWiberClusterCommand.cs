@@ -1,4 +1,5 @@
 using System.Management.Automation;
+using Wiber.Admin.Diagnostics;
 using Wiber.Client.Diagnostics;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Connection;

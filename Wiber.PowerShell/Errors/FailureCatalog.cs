@@ -1,14 +1,15 @@
 using System.Management.Automation;
-using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Backups;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Members;
 using Wiber.Client.Configuration;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Lifecycle;
-using Wiber.Client.Members;
 using Wiber.Client.Messages;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
+using Wiber.Platform;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.PowerShell.Errors;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
-using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Handlers;
 
 namespace Wiber.PowerShell.Errors;

@@ -1,4 +1,5 @@
 using System.Management.Automation;
+using Wiber.Admin.Faults;
 using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Faults;
@@ -7,6 +8,7 @@ using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Handlers;
 using Wiber.PowerShell.Parameters;
+using Wiber.Protocol.Faults;
 
 namespace Wiber.PowerShell.Faults;
 

@@ -1,6 +1,6 @@
 using System.Collections.ObjectModel;
 using System.Management.Automation;
-using Wiber.Client.Api;
+using Wiber.Admin.Faults;
 using Wiber.Client.Faults;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;

@@ -1,5 +1,5 @@
 using System.Management.Automation;
-using Wiber.Client.Faults;
+using Wiber.Admin.Faults;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Parameters;

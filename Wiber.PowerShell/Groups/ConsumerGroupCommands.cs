@@ -1,8 +1,6 @@
 using System.Globalization;
 using System.Management.Automation;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Consuming.Queues;
+using Wiber.Admin.Queues;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Messages;

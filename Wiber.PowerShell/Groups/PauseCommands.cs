@@ -1,6 +1,5 @@
 using System.Management.Automation;
 using Wiber.Client;
-using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Pipeline;

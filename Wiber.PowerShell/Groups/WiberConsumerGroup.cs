@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Management.Automation;
-using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
 using Wiber.PowerShell.Pipeline;

@@ -1,6 +1,6 @@
 using System.Management.Automation;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Jobs;
+using Wiber.Protocol.Text;
 
 namespace Wiber.PowerShell.Handlers;
 

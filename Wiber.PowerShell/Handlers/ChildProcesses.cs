@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Management.Automation.Runspaces;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 using Wiber.PowerShell.Pipeline;
 
 namespace Wiber.PowerShell.Handlers;

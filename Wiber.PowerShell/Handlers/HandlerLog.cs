@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Messages;
 
 namespace Wiber.PowerShell.Handlers;

@@ -1,7 +1,6 @@
+using Wiber.Admin.Processes;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Consuming;
-using Wiber.Client.Processes;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Messages;

@@ -1,12 +1,12 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Management.Automation;
+using Wiber.Admin.Processes;
 using Wiber.Client.Consuming;
-using Wiber.Client.Processes;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Handlers.Isolation;
 using Wiber.PowerShell.Messages;
+using Wiber.Protocol.Text;
 
 namespace Wiber.PowerShell.Handlers;
 

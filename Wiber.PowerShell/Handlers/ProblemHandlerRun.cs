@@ -1,5 +1,5 @@
+using Wiber.Admin.Diagnostics.Alerts;
 using Wiber.Client.Consuming;
-using Wiber.Client.Diagnostics.Alerts;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Pipeline;
 

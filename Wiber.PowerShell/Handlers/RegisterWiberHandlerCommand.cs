@@ -1,9 +1,8 @@
 using System.Management.Automation;
+using Wiber.Admin.Diagnostics.Alerts;
+using Wiber.Admin.Services;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Consuming;
-using Wiber.Client.Diagnostics.Alerts;
-using Wiber.Client.Services;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;

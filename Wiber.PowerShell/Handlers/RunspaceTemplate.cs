@@ -4,7 +4,7 @@ using System.Management.Automation.Host;
 using System.Management.Automation.Runspaces;
 using System.Security;
 using System.Text;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Handlers.Isolation;
 using Wiber.PowerShell.Parameters;

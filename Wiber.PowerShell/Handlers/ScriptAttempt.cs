@@ -1,6 +1,6 @@
 using System.Management.Automation;
-using Wiber.Client.Processes;
-using Wiber.Client.Text;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Text;
 using Wiber.PowerShell.Jobs;
 using Wiber.PowerShell.Messages;
 using Shell = System.Management.Automation.PowerShell;

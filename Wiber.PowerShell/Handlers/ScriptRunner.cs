@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 
 namespace Wiber.PowerShell.Handlers;
 

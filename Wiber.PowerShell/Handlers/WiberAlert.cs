@@ -1,5 +1,5 @@
+using Wiber.Admin.Diagnostics.Alerts;
 using Wiber.Client.Diagnostics;
-using Wiber.Client.Diagnostics.Alerts;
 
 namespace Wiber.PowerShell.Handlers;
 

@@ -1,11 +1,10 @@
 using System.ComponentModel;
 using System.Globalization;
 using System.Text;
-using Wiber.Client.Api;
-using Wiber.Client.Diagnostics.Alerts;
-using Wiber.Client.Services;
-using Wiber.Client.Text;
+using Wiber.Admin.Diagnostics.Alerts;
+using Wiber.Admin.Services;
 using Wiber.PowerShell.Connection;
+using Wiber.Protocol.Text;
 
 namespace Wiber.PowerShell.Handlers;
 

@@ -1,5 +1,4 @@
 using System.Management.Automation;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Text;
 using Wiber.PowerShell.Completion;

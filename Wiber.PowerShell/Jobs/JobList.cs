@@ -1,5 +1,4 @@
 using Wiber.Client;
-using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Connection;
 
 namespace Wiber.PowerShell.Jobs;

@@ -1,9 +1,8 @@
 using System.Buffers;
 using System.IO.Compression;
 using System.Text;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.PowerShell.Jobs;
 

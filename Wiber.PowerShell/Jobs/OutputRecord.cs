@@ -1,10 +1,10 @@
 using System.Management.Automation;
 using System.Text;
 using System.Text.RegularExpressions;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Handlers;
 using Wiber.PowerShell.Parameters;
 using Wiber.PowerShell.Pipeline;
+using Wiber.Protocol.Text;
 
 namespace Wiber.PowerShell.Jobs;
 

@@ -1,6 +1,4 @@
 using System.Management.Automation;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Jobs;

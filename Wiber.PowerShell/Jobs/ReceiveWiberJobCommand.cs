@@ -2,7 +2,6 @@ using System.Management.Automation;
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Xml;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;

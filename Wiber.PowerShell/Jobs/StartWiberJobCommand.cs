@@ -1,10 +1,8 @@
 using System.Diagnostics;
 using System.Management.Automation;
+using Wiber.Admin.Publishing;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
-using Wiber.Client.Publishing;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;

@@ -1,15 +1,15 @@
 using System.Management.Automation;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
+using Wiber.Admin.Logs;
 using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Logs;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
 using Wiber.PowerShell.Pipeline;
+using Wiber.Protocol.Text;
 
 namespace Wiber.PowerShell.Logs;
 
@@ -201,7 +201,7 @@ public sealed class WiberLogLine
     internal static WiberLogLine Read(string node, string line)
     {
         string[] parts = line.Split(' ', 3);
-        bool isEntry = parts is [_, { Length: 3 }, _] & Instant.TryParse(parts[0], out DateTimeOffset time);
+        bool isEntry = parts is [_, { Length: 3 }, _] & InstantText.TryParse(parts[0], out DateTimeOffset time);
         if (!isEntry)
         {
             return new WiberLogLine(node, line) { Text = line };

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
-using Wiber.Client.Api;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Pipeline;
 

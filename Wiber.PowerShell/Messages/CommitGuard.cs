@@ -1,7 +1,6 @@
 using System.Management.Automation;
 using System.Management.Automation.Language;
 using System.Reflection;
-using Wiber.Client.Api;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Pipeline;
 

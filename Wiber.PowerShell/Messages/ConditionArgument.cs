@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Management.Automation;
-using Wiber.Client.Api;
 using Wiber.PowerShell.Errors;
 
 namespace Wiber.PowerShell.Messages;

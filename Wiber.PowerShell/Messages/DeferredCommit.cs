@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Pipeline;

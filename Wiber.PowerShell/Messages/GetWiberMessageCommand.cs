@@ -1,7 +1,7 @@
 using System.Collections;
 using System.Management.Automation;
-using Wiber.Client.Api;
-using Wiber.Client.Reading;
+using Wiber.Admin.Reading;
+using Wiber.Admin.Text;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;

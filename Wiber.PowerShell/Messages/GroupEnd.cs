@@ -1,7 +1,5 @@
 using System.Diagnostics;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 
 namespace Wiber.PowerShell.Messages;

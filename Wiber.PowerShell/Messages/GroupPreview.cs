@@ -1,9 +1,7 @@
 using System.Runtime.CompilerServices;
+using Wiber.Admin.Reading;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
-using Wiber.Client.Reading;
 
 namespace Wiber.PowerShell.Messages;
 

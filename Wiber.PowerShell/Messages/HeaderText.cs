@@ -2,7 +2,6 @@ using System.Collections;
 using System.Collections.ObjectModel;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.PowerShell.Errors;
 

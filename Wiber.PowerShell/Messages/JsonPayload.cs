@@ -1,7 +1,6 @@
 using System.ComponentModel;
 using System.Globalization;
 using System.Management.Automation;
-using Wiber.Client.Api;
 
 namespace Wiber.PowerShell.Messages;
 

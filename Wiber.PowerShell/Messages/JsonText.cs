@@ -4,7 +4,6 @@ using System.Management.Automation;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Messages;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Publishing;
 
 namespace Wiber.PowerShell.Messages;

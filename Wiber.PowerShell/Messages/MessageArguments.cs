@@ -1,7 +1,6 @@
 using System.Collections;
 using System.Collections.ObjectModel;
 using System.Management.Automation;
-using Wiber.Client.Api;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
 

@@ -2,7 +2,6 @@ using System.Collections;
 using System.Management.Automation;
 using System.Text;
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.PowerShell.Parameters;
 

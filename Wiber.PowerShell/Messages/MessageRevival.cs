@@ -1,6 +1,5 @@
 using System.Management.Automation;
 using System.Text.Json;
-using Wiber.Client.Api;
 
 namespace Wiber.PowerShell.Messages;
 

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Collections;
 using System.Management.Automation;
-using Wiber.Client.Api;
 using Wiber.PowerShell.Parameters;
 
 namespace Wiber.PowerShell.Messages;

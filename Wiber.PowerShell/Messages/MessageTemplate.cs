@@ -1,10 +1,10 @@
 using System.Collections;
 using System.Management.Automation;
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.PowerShell.Messages;
 

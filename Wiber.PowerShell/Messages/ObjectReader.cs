@@ -4,8 +4,8 @@ using System.Management.Automation;
 using System.Numerics;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Wiber.Client.Messages;
 using Wiber.PowerShell.Parameters;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.PowerShell.Messages;
 

@@ -8,10 +8,9 @@ using System.Management.Automation;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Wiber.Client.Api;
-using Wiber.Client.Messages;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Errors;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Text;
 
 namespace Wiber.PowerShell.Messages;
 

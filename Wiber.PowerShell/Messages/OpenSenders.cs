@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.PowerShell.Errors;
 
 namespace Wiber.PowerShell.Messages;

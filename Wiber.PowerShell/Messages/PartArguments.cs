@@ -1,10 +1,9 @@
 using System.Collections;
 using System.Management.Automation;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
+using Wiber.Protocol.Text;
 
 namespace Wiber.PowerShell.Messages;
 
@@ -125,7 +124,7 @@ internal static class DeliveryArgument
         // How long ago something was, as other times may be given, is no time to come.
         object? plain = Argument.Unwrap(value);
         return plain is not TimeSpan
-            && !(plain is string text && (Quantity.TryParseTime(text, out _) || Instant.IsPastTimeOfDay(text)))
+            && !(plain is string text && (Quantity.TryParseTime(text, out _) || InstantText.IsPastTimeOfDay(text)))
             && InstantTransformationAttribute.TryRead(plain, DateTimeOffset.UtcNow, out DateTimeOffset time)
                 ? time
                 : throw CommandException.InvalidArgument(

@@ -3,9 +3,10 @@ using System.Management.Automation;
 using System.Text;
 using System.Xml;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Text;
 
 namespace Wiber.PowerShell.Messages;
 

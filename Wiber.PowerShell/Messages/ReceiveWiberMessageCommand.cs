@@ -1,8 +1,7 @@
 using System.Management.Automation;
 using System.Management.Automation.Runspaces;
-using Wiber.Client.Api;
+using Wiber.Admin.Reading;
 using Wiber.Client.Consuming;
-using Wiber.Client.Reading;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;

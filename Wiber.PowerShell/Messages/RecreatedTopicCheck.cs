@@ -1,5 +1,4 @@
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;
 

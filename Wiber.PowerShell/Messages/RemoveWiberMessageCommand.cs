@@ -1,6 +1,6 @@
 using System.Management.Automation;
+using Wiber.Admin.Text;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Parameters;

@@ -1,7 +1,6 @@
 using System.Management.Automation;
 using System.Management.Automation.Runspaces;
 using System.Runtime.CompilerServices;
-using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Wiber.Client.Api;
 using Wiber.Client.Publishing;
 
 namespace Wiber.PowerShell.Messages;

@@ -1,6 +1,4 @@
 using System.Management.Automation;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Publishing;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;

@@ -1,7 +1,7 @@
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.PowerShell.Errors;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.PowerShell.Messages;
 

@@ -3,10 +3,8 @@ using System.Dynamic;
 using System.Linq.Expressions;
 using System.Management.Automation;
 using System.Runtime.CompilerServices;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Parameters;
+using Wiber.Protocol.Text;
 
 namespace Wiber.PowerShell.Messages;
 

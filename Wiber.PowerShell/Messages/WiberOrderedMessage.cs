@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-
 namespace Wiber.PowerShell.Messages;
 
 /// <summary>A message of a read with -Order Timestamp. Its table shows the times that determine the order.</summary>

@@ -1,6 +1,6 @@
 using System.Management.Automation;
 using System.Security;
-using Wiber.Client.Api;
+using Wiber.Admin.Mirroring;
 using Wiber.Client.Mirroring;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;

@@ -1,5 +1,5 @@
 using System.Management.Automation;
-using Wiber.Client.Members;
+using Wiber.Admin.Members;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 

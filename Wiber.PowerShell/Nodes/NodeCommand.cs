@@ -1,7 +1,6 @@
 using System.Management.Automation;
-using Wiber.Client.Api;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;

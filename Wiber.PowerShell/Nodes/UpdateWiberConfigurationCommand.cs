@@ -1,5 +1,4 @@
 using System.Management.Automation;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;

@@ -2,10 +2,9 @@ using System.Collections;
 using System.Globalization;
 using System.Management.Automation;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Errors;
+using Wiber.Protocol.Text;
 
 namespace Wiber.PowerShell.Parameters;
 
@@ -167,7 +166,7 @@ public sealed class InstantTransformationAttribute : ArgumentTransformationAttri
                 time = now - TimeSpan.FromMilliseconds(ms);
                 return true;
             case string text:
-                return Instant.TryParseTyped(text, DateTimeStyles.AssumeLocal, out time)
+                return InstantText.TryParseTyped(text, DateTimeStyles.AssumeLocal, out time)
                     || (IsLocalDate(text) && DateTimeOffset.TryParse(text, CultureInfo.CurrentCulture, DateTimeStyles.AssumeLocal, out time));
             default:
                 time = default;

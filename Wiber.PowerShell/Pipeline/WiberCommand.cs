@@ -1,13 +1,11 @@
 using System.Collections;
 using System.Diagnostics;
 using System.Management.Automation;
-using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Processes;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Messages;
 using Wiber.PowerShell.Parameters;
+using Wiber.Protocol.Text;
 
 namespace Wiber.PowerShell.Pipeline;
 

@@ -1,6 +1,5 @@
 using System.Management.Automation;
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;

@@ -1,7 +1,6 @@
 using System.Collections;
 using System.Management.Automation;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;

@@ -1,5 +1,4 @@
 using System.Management.Automation;
-using Wiber.Client.Api;
 using Wiber.PowerShell.Jobs;
 
 namespace Wiber.PowerShell.Schedules;

@@ -1,6 +1,6 @@
 using System.Management.Automation;
+using Wiber.Admin.Services;
 using Wiber.Client;
-using Wiber.Client.Services;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Parameters;

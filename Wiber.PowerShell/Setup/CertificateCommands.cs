@@ -1,6 +1,6 @@
 using System.Management.Automation;
+using Wiber.Admin.Security;
 using Wiber.Client.Configuration;
-using Wiber.Client.Security;
 using Wiber.Client.Setup;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;

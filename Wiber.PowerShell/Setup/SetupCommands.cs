@@ -1,6 +1,8 @@
 using System.Management.Automation;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Security;
+using Wiber.Admin.Setup;
 using Wiber.Client.Configuration;
-using Wiber.Client.Security;
 using Wiber.Client.Setup;
 using Wiber.PowerShell.Cluster;
 using Wiber.PowerShell.Completion;

@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-
 namespace Wiber.PowerShell.Time;
 
 /// <summary>A node's clock, and what that rests on.</summary>

@@ -1,7 +1,8 @@
 using System.Management.Automation;
 using System.Net;
-using Wiber.Client.Api;
+using Wiber.Admin.Security;
 using Wiber.Client.Security;
+using Wiber.Platform.Security;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Errors;

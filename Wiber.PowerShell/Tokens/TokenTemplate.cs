@@ -1,8 +1,8 @@
 using System.Management.Automation;
-using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Parameters;
+using Wiber.Protocol.Security;
 
 namespace Wiber.PowerShell.Tokens;
 

@@ -1,7 +1,5 @@
 using System.Management.Automation;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Consuming.Queues;
+using Wiber.Admin.Queues;
 using Wiber.Client.Messages;
 using Wiber.PowerShell.Completion;
 using Wiber.PowerShell.Connection;

@@ -1,4 +1,4 @@
-namespace Wiber.Client.Api;
+namespace Wiber.Protocol.Api;
 
 /// <summary>Cancels an attempt at its time limit. Paused time does not count. This class is thread-safe.</summary>
 internal sealed class AttemptTimer : IDisposable

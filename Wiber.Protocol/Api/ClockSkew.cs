@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Api;
+namespace Wiber.Protocol.Api;
 
 /// <summary>The body of <c>PUT /v1/skew</c>.</summary>
 /// <param name="ClockSkewMs">Positive if the wall clock is ahead.</param>

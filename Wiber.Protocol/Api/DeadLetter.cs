@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Client.Api;
 
@@ -62,7 +62,7 @@ public sealed record DeadLetter
                 Topic = topic,
                 Partition = partition,
                 Offset = offset,
-                Time = Instant.TryParse(headers.GetValueOrDefault(DeadLetterHeaders.Time), out DateTimeOffset time) ? time : null,
+                Time = InstantText.TryParse(headers.GetValueOrDefault(DeadLetterHeaders.Time), out DateTimeOffset time) ? time : null,
                 Id = headers.GetValueOrDefault(DeadLetterHeaders.Id),
             }
             : null;

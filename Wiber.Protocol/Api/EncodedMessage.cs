@@ -3,8 +3,9 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Text.Json;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
-namespace Wiber.Client.Api;
+namespace Wiber.Protocol.Api;
 
 /// <summary>
 /// What a <see cref="Message"/> says beside its place, encoded as the node has it. Each part is decoded when it is asked for: most programs

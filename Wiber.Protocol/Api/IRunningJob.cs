@@ -1,4 +1,4 @@
-namespace Wiber.Client.Api;
+namespace Wiber.Protocol.Api;
 
 /// <summary>The current attempt at a job of a queue, as its <see cref="Message"/> sees it.</summary>
 internal interface IRunningJob
@@ -9,7 +9,7 @@ internal interface IRunningJob
     public long Lease { get; }
 
     /// <inheritdoc cref="Message.Run"/>
-    public Groups.RunSummary? Run { get; }
+    public RunSummary? Run { get; }
 
     /// <summary>The delay that the handler requested with <see cref="Postpone"/>, or null.</summary>
     public TimeSpan? Postponement { get; }

@@ -1,7 +1,6 @@
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Publishing;
+namespace Wiber.Protocol.Api;
 
 /// <summary>Counts the messages whose ID is not available, so that one error reports them after the others are stored.</summary>
 internal sealed class IdConflicts

@@ -1,7 +1,6 @@
 using System.Text.Json.Serialization;
-using Wiber.Client.Api.Groups;
 
-namespace Wiber.Client.Api;
+namespace Wiber.Protocol.Api;
 
 /// <summary>An item of <see cref="NodeStatus.Peers"/>. Only a leader reports the progress of a peer.</summary>
 internal sealed record PeerStatus(
@@ -28,7 +27,7 @@ internal sealed class QueueLimit
 }
 
 /// <summary>The body of a request about given jobs.</summary>
-internal sealed class JobSelection
+internal sealed class JobSelectionRequest
 {
     public required IReadOnlyList<JobRange> Jobs { get; init; }
 }
@@ -45,7 +44,7 @@ internal sealed class JobSelection
 [JsonSerializable(typeof(QuotaChange))]
 [JsonSerializable(typeof(QuotaRelease))]
 [JsonSerializable(typeof(QueueLimit))]
-[JsonSerializable(typeof(JobSelection))]
+[JsonSerializable(typeof(JobSelectionRequest))]
 internal sealed partial class InternalJsonContext : JsonSerializerContext;
 
 /// <summary>Writes nulls, because a resource without a quota has <c>"max": null</c>.</summary>

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Wiber.Client.Api;
+namespace Wiber.Protocol.Api;
 
 /// <summary>
 /// Parses the request bodies of nodes and the gateway. An error names the field, but not its value, which may be a secret.

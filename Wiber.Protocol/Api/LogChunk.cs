@@ -1,4 +1,4 @@
-namespace Wiber.Client.Logs;
+namespace Wiber.Protocol.Api;
 
 /// <summary>Represents consecutive lines of a node's log.</summary>
 internal sealed record LogChunk

@@ -2,9 +2,8 @@ using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
-using Wiber.Client.Telemetry;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Client.Api;
 
@@ -248,7 +247,7 @@ public sealed record Message
     public RunSummary? Run => Job?.Run;
 
     /// <summary>The media type that the sender declared. A Kafka producer has only a header for it.</summary>
-    internal string? DeclaredType => ContentType ?? FindHeader(Kafka.OwnHeaders.ContentType) ?? FindHeader("Content-Type");
+    internal string? DeclaredType => ContentType ?? FindHeader(OwnHeaders.ContentType) ?? FindHeader("Content-Type");
 
     /// <summary>The attempt of a queue's worker, or null for any other message.</summary>
     internal IRunningJob? Job => Origin as IRunningJob;

@@ -1,4 +1,4 @@
-namespace Wiber.Client.Api;
+namespace Wiber.Protocol.Api;
 
 /// <summary>Represents the TLS certificate that a node presents to clients and peers.</summary>
 internal sealed record NodeCertificate

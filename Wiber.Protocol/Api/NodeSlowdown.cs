@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Client.Api;
 

@@ -4,7 +4,8 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Unicode;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Client.Api;
 

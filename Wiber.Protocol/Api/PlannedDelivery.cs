@@ -1,8 +1,9 @@
 using System.Globalization;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Api;
+namespace Wiber.Protocol.Api;
 
 /// <summary>
 /// Represents the destination and delivery time of a delayed message. The message waits in <see cref="WaitingTopic"/> with its
@@ -51,7 +52,7 @@ internal sealed record PlannedDelivery
         IReadOnlyDictionary<string, string> own =
             MessageHeader.ToTexts(senderHeaders < 0 ? [] : headers.Skip(senderHeaders));
         return TopicName.TryValidate(own.GetValueOrDefault(PlannedDeliveryHeaders.Topic, ""), out _)
-            && Instant.TryParse(own.GetValueOrDefault(PlannedDeliveryHeaders.Time), out DateTimeOffset time)
+            && InstantText.TryParse(own.GetValueOrDefault(PlannedDeliveryHeaders.Time), out DateTimeOffset time)
             ? new PlannedDelivery
             {
                 Topic = own[PlannedDeliveryHeaders.Topic],

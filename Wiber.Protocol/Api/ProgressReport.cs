@@ -1,6 +1,6 @@
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client;
+namespace Wiber.Protocol.Api;
 
 /// <summary>Describes how far a long operation is.</summary>
 /// <param name="Message">The current step, for display.</param>

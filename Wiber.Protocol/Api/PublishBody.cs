@@ -5,7 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Unicode;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Client.Api;
 
@@ -234,7 +234,7 @@ internal sealed class TimestampConverter : JsonConverter<DateTimeOffset>
     {
         // Each message has timestamps in the nodes' format, which the reader parses without allocating.
         bool isOwnFormat = reader.ValueSpan is { Length: FormattedLength } and [.., (byte)'Z'];
-        return (isOwnFormat && reader.TryGetDateTimeOffset(out time)) || Instant.TryParse(reader.GetString(), out time);
+        return (isOwnFormat && reader.TryGetDateTimeOffset(out time)) || InstantText.TryParse(reader.GetString(), out time);
     }
 
     public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>

@@ -1,4 +1,4 @@
-namespace Wiber.Client.Api;
+namespace Wiber.Protocol.Api;
 
 /// <summary>What a client library reports about a publish, so that an injected fault can act at an exact message.</summary>
 internal static class PublishHint

@@ -2,7 +2,7 @@ using System.Collections;
 using System.Globalization;
 using System.Text.Json;
 
-namespace Wiber.Client.Api;
+namespace Wiber.Protocol.Api;
 
 /// <summary>
 /// The response to a publish of encoded messages without duplicates. It has one entry for each partition that received messages.

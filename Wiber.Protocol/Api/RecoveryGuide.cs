@@ -1,4 +1,4 @@
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Protocol.Api;
 
 /// <summary>The procedures of the manual that findings, errors and logs refer to.</summary>
 internal static class RecoveryGuide

@@ -1,6 +1,6 @@
-using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
-namespace Wiber.Client.Api;
+namespace Wiber.Protocol.Api;
 
 /// <summary>
 /// The parts of errors and warnings that name commands. A node cannot know its caller's language, so it names those of the CLI

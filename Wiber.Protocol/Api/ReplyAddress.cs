@@ -1,5 +1,6 @@
 using System.Globalization;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Client.Api;
 

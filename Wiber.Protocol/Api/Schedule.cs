@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Api;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Wiber.Client.Api;
+namespace Wiber.Protocol.Api;
 
 /// <summary>The body of <c>POST /v1/tokens/{name}/rotate</c>.</summary>
 /// <param name="GraceMs">How long earlier secrets stay valid, at most. It is a duration, so the client's clock does not matter.</param>

@@ -1,7 +1,8 @@
 using System.Text.Json.Serialization;
-using Wiber.Client.Configuration;
 using Wiber.Client.Security;
-using Wiber.Client.Text;
+using Wiber.Protocol.Configuration;
+using Wiber.Protocol.Security;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Client.Api;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Wiber.Client.Api;
+namespace Wiber.Protocol.Api;
 
 /// <summary>Identifies the holder of a transactional id, and its next transaction.</summary>
 internal sealed record TransactionEpoch(string ProducerId, int Epoch)

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace Wiber.Client.Api;
+namespace Wiber.Protocol.Api;
 
 /// <summary>The body of <c>POST /v1/wait</c>.</summary>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]

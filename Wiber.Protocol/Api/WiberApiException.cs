@@ -111,7 +111,7 @@ public sealed class WiberApiException : Exception
 }
 
 /// <summary>Represents an error response from a node: problem details (RFC 9457) with a stable code.</summary>
-internal sealed record Problem
+internal sealed record ProblemDocument
 {
     /// <summary>Gets the URI of the problem type.</summary>
     public string? Type { get; init; }

@@ -1,8 +1,6 @@
 using System.Text.Json.Serialization;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Logs;
 
-namespace Wiber.Client.Api;
+namespace Wiber.Protocol.Api;
 
 /// <summary>Provides source-generated JSON serialization for the API types.</summary>
 [JsonSourceGenerationOptions(
@@ -62,7 +60,7 @@ namespace Wiber.Client.Api;
 [JsonSerializable(typeof(ReloadAnswer))]
 [JsonSerializable(typeof(LogChunk))]
 [JsonSerializable(typeof(ReclaimResponse))]
-[JsonSerializable(typeof(Problem))]
+[JsonSerializable(typeof(ProblemDocument))]
 internal sealed partial class WiberJsonContext : JsonSerializerContext
 {
     /// <summary>More than any answer has around a payload.</summary>

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Api;
 

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using Wiber.Protocol.Configuration;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Configuration;
 
@@ -67,7 +69,7 @@ public sealed class ClusterConfig
     internal bool BootstrapsOnStart => Id is null && Nodes.All(node => node.ClientUri.IsLoopback);
 
     /// <summary>The cluster that responded at <see cref="Addresses"/>, if it identified itself.</summary>
-    internal Transport.ClusterView? View { get; init; }
+    internal ClusterView? View { get; init; }
 
     /// <summary>
     /// Gets the absolute path of the root data directory. Each node uses a subdirectory named after its ID, such as <c>n1</c>.

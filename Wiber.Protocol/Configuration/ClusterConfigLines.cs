@@ -1,8 +1,8 @@
 using Tomlyn.Syntax;
-using Wiber.Client.Files;
-using Wiber.Client.Text;
+using Wiber.Client.Configuration;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Configuration;
+namespace Wiber.Protocol.Configuration;
 
 /// <summary>Locates settings in a cluster.toml, to report errors that appear only when a setting is used.</summary>
 internal static class ClusterConfigLines

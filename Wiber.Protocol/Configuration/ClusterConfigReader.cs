@@ -1,6 +1,7 @@
-using Wiber.Client.Text;
+using Wiber.Client.Configuration;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Configuration;
+namespace Wiber.Protocol.Configuration;
 
 /// <summary>Turns a TOML document into a checked <see cref="ClusterConfig"/>.</summary>
 internal static class ClusterConfigReader

@@ -1,6 +1,6 @@
 using Tomlyn.Syntax;
 
-namespace Wiber.Client.Configuration;
+namespace Wiber.Protocol.Configuration;
 
 /// <summary>
 /// A key in Tomlyn's syntax tree. It hides whether its table is written with a header, inline, or as dotted keys.

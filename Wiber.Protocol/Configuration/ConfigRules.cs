@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Net;
+using Wiber.Client.Configuration;
 
-namespace Wiber.Client.Configuration;
+namespace Wiber.Protocol.Configuration;
 
 /// <summary>What a node's host may be: a name or address that others can connect to.</summary>
 internal static class HostRule

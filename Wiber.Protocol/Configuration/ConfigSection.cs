@@ -1,7 +1,8 @@
 using Tomlyn.Syntax;
-using Wiber.Client.Text;
+using Wiber.Client.Configuration;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Configuration;
+namespace Wiber.Protocol.Configuration;
 
 /// <summary>
 /// A table of the file with the keys it may have. Reads typed values; every fault becomes a message with file, line and full key.

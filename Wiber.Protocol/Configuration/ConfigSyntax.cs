@@ -1,8 +1,9 @@
 using Tomlyn;
 using Tomlyn.Parsing;
 using Tomlyn.Syntax;
+using Wiber.Client.Configuration;
 
-namespace Wiber.Client.Configuration;
+namespace Wiber.Protocol.Configuration;
 
 /// <summary>Parses cluster.toml with Tomlyn, and adds the line and the setting to its syntax errors.</summary>
 internal static class ConfigSyntax

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Wiber.Protocol.Configuration;
 
 namespace Wiber.Client.Configuration;
 

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Wiber.Protocol.Configuration;
 
 namespace Wiber.Client.Configuration;
 

@@ -1,4 +1,6 @@
-namespace Wiber.Client.Configuration;
+using Wiber.Client.Configuration;
+
+namespace Wiber.Protocol.Configuration;
 
 /// <summary>Reads and checks the <c>[[node]]</c> tables of cluster.toml.</summary>
 internal static class NodeConfigReader

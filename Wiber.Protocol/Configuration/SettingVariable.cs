@@ -1,7 +1,8 @@
 using System.Collections;
 using Tomlyn.Syntax;
+using Wiber.Client.Configuration;
 
-namespace Wiber.Client.Configuration;
+namespace Wiber.Protocol.Configuration;
 
 /// <summary>
 /// An environment variable that sets a key of cluster.toml: <c>WIBER_TABLE__KEY</c>, or <c>WIBER_NODE__ID__KEY</c> for one node.

@@ -1,11 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Logs;
-using Wiber.Client.Reading;
 
-namespace Wiber.Client.Faults;
+namespace Wiber.Protocol.Faults;
 
 /// <summary>Words the rejection of a mistyped name, for faults and checks.</summary>
 internal static class FaultNames

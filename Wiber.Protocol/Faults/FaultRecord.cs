@@ -1,6 +1,7 @@
 using System.Text.Json.Serialization;
+using Wiber.Client.Faults;
 
-namespace Wiber.Client.Faults;
+namespace Wiber.Protocol.Faults;
 
 /// <summary>
 /// The injected faults of a cluster, and what happened to the messages of their topics. Nodes keep it in memory and send it to each

@@ -1,4 +1,4 @@
-namespace Wiber.Client.Files;
+namespace Wiber.Protocol.Files;
 
 /// <summary>Classifies disk errors.</summary>
 internal static class DiskErrors

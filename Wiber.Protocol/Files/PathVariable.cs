@@ -1,4 +1,4 @@
-namespace Wiber.Client.Files;
+namespace Wiber.Protocol.Files;
 
 /// <summary>Reads an environment variable that names a file.</summary>
 internal static class PathVariable

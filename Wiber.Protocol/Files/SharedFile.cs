@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 
-namespace Wiber.Client.Files;
+namespace Wiber.Protocol.Files;
 
 /// <summary>
 /// Reads, renames and deletes files that other processes might have open. Unix allows this. On Windows the methods retry

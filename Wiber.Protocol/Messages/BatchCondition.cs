@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
+using Wiber.Client.Messages;
 
-namespace Wiber.Client.Messages;
+namespace Wiber.Protocol.Messages;
 
 /// <summary>
 /// The expected offset in the header of a conditional batch. The leader adds it, and nodes remove it before they return the

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Client.Messages;
 

@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
+using Wiber.Client.Messages;
 
-namespace Wiber.Client.Messages;
+namespace Wiber.Protocol.Messages;
 
 /// <summary>
 /// Represents the metadata that a node sends in a frame before a stored batch: its position, and which of its messages are

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace Wiber.Client.Messages;
+namespace Wiber.Protocol.Messages;
 
 /// <summary>
 /// Formats the ID of a message whose sender assigned none: <c>&lt;log index&gt;.&lt;position in the batch&gt;</c>. The ID is

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Wiber.Client.Messages;
+namespace Wiber.Protocol.Messages;
 
 /// <summary>Compares JSON documents regardless of white space and the order of properties.</summary>
 internal static class JsonEquivalence

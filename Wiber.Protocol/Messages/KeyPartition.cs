@@ -1,4 +1,6 @@
-namespace Wiber.Client.Messages;
+using Wiber.Client.Messages;
+
+namespace Wiber.Protocol.Messages;
 
 /// <summary>
 /// Maps a key to a partition: the hash of the key (UTF-8 if it is text) modulo the number of partitions. The hash is CRC-32C

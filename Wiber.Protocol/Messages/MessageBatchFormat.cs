@@ -1,3 +1,5 @@
+using Wiber.Protocol.Messages;
+
 namespace Wiber.Client.Messages;
 
 /// <summary>

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
+using Wiber.Client.Messages;
 
-namespace Wiber.Client.Messages;
+namespace Wiber.Protocol.Messages;
 
 /// <summary>Fully validates an untrusted batch: structure, limits, UTF-8 and control characters.</summary>
 internal static class MessageBatchValidator

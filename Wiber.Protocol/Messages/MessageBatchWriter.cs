@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
+using Wiber.Client.Messages;
 
-namespace Wiber.Client.Messages;
+namespace Wiber.Protocol.Messages;
 
 /// <summary>
 /// Encodes a batch of messages for one partition. The writer reuses its buffer for the next batch unless <see cref="Detach"/>

@@ -1,7 +1,8 @@
 using System.Buffers;
 using System.Text.Unicode;
+using Wiber.Client.Messages;
 
-namespace Wiber.Client.Messages;
+namespace Wiber.Protocol.Messages;
 
 /// <summary>The limits of single fields, in one place for the writer, the reader and the validator.</summary>
 internal static class MessageRules

@@ -1,9 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 
-namespace Wiber.Client.Telemetry;
+namespace Wiber.Protocol.Messages;
 
 /// <summary>Creates the spans of the client and of Hosting, and carries their context in message headers.</summary>
 internal static class MessageSpans

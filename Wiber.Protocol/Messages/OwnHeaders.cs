@@ -1,4 +1,4 @@
-namespace Wiber.Client.Kafka;
+namespace Wiber.Protocol.Messages;
 
 /// <summary>
 /// Defines the Kafka record headers that carry Wiber message fields, both in a Kafka cluster and when Kafka clients read from

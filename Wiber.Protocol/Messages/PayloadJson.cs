@@ -2,9 +2,9 @@ using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
-using Wiber.Client.Api;
+using Wiber.Client.Messages;
 
-namespace Wiber.Client.Messages;
+namespace Wiber.Protocol.Messages;
 
 /// <summary>
 /// Writes a payload in the API's JSON representation: text as a string, JSON as is, and anything else as base64, regardless of

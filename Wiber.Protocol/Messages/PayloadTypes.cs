@@ -1,6 +1,7 @@
 using System.Text.Json;
+using Wiber.Client.Messages;
 
-namespace Wiber.Client.Messages;
+namespace Wiber.Protocol.Messages;
 
 /// <summary>
 /// Describes the values of a payload that JSON has no type for, so that the payload itself stays plain JSON. The

@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
 using System.Globalization;
+using Wiber.Client.Messages;
 
-namespace Wiber.Client.Messages;
+namespace Wiber.Protocol.Messages;
 
 /// <summary>
 /// Represents a stored message and its position in a response of type <see cref="MediaType"/>, which is cheaper than JSON
@@ -10,7 +11,7 @@ namespace Wiber.Client.Messages;
 /// <code>
 ///  0 u32 bytes of the message   4 u32 partition       8 i64 offset
 /// 16 i64 timestampUs           24 u64 hybrid time    32 u64 term
-/// 40 u64 log index             48 u32 position       52 u16 clock bound (see <see cref="Messages.ClockBound"/>)
+/// 40 u64 log index             48 u32 position       52 u16 clock bound (see <see cref="Wiber.Client.Messages.ClockBound"/>)
 /// 54 the message, as <see cref="MessageView"/> reads it
 /// </code>
 /// If the media type in <c>Accept</c> has the parameter <c>runs</c>, a node may start with <see cref="Mark"/> + 1 and put a varint

@@ -1,7 +1,8 @@
 using System.Buffers.Binary;
 using System.Text.Unicode;
+using Wiber.Client.Messages;
 
-namespace Wiber.Client.Messages;
+namespace Wiber.Protocol.Messages;
 
 /// <summary>
 /// A message that text cannot hold, as programs of Kafka send them: key and header values of any bytes, longer ones, and null in place

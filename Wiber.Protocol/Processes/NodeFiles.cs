@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Wiber.Client.Files;
+using Wiber.Protocol.Files;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Protocol.Processes;
 
 /// <summary>Provides the paths of the files in a node's data directory that other programs use.</summary>
 internal static class NodeFiles
@@ -31,7 +31,7 @@ internal static class NodeFiles
     public static string Identity(string dataDirectory) => Path.Combine(dataDirectory, "identity");
 
     /// <summary>
-    /// The number of a data directory, as <see cref="Api.ClusterMember.Disk"/> shows it; null if it has none, or this user may
+    /// The number of a data directory, as <see cref="ClusterMember.Disk"/> shows it; null if it has none, or this user may
     /// not know it.
     /// </summary>
     internal static string? FindDisk(string dataDirectory)

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Protocol.Processes;
 
 /// <summary>Identifies a process uniquely. A process ID alone is not enough, because IDs are reused.</summary>
 internal static class ProcessIdentity

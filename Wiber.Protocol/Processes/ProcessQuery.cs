@@ -6,7 +6,7 @@ using System.Text;
 using Microsoft.Win32.SafeHandles;
 using ThreadState = System.Diagnostics.ThreadState;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Protocol.Processes;
 
 /// <summary>Reads the state of another process, by which a client recognizes the nodes of its machine.</summary>
 internal static class ProcessQuery

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Wiber.Client.Configuration;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Protocol.Processes;
 
 /// <summary>
 /// A node of whichever cluster that runs on this machine, as far as this user may know: found by the daemon's command line and

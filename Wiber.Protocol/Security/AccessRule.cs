@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Protocol.Security;
 
 /// <summary>Specifies the kind of resource that an <see cref="AccessRule"/> applies to. The values are Kafka's.</summary>
 internal enum ResourceKind

@@ -1,8 +1,8 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
-using Wiber.Client.Files;
-using Wiber.Client.Text;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Client.Security;
 

@@ -1,6 +1,7 @@
 using Wiber.Client.Configuration;
+using Wiber.Client.Security;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Protocol.Security;
 
 /// <summary>The file next to cluster.toml whose token a client uses when it is given no other.</summary>
 internal static class ClientLogin

@@ -2,10 +2,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
-using Wiber.Client.Files;
-using Wiber.Client.Transport;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Transport;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Protocol.Security;
 
 /// <summary>
 /// Proves to a local node that this process can read the secret in the node's data folder. The node names the folder and a nonce, and

@@ -1,4 +1,6 @@
-namespace Wiber.Client.Security;
+using Wiber.Client.Security;
+
+namespace Wiber.Protocol.Security;
 
 /// <summary>The last valid content of a token or CA file that may be replaced while the client runs.</summary>
 /// <param name="path">The file.</param>

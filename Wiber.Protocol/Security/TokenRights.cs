@@ -1,8 +1,7 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Messages;
+using Wiber.Client.Security;
+using Wiber.Protocol.Messages;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Protocol.Security;
 
 /// <summary>
 /// Represents the rights of a token as an immutable set of rules. As with Kafka's ACLs, an operation needs a rule that allows

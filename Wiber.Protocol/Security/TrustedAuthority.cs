@@ -3,8 +3,9 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Wiber.Client.Configuration;
+using Wiber.Client.Security;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Protocol.Security;
 
 /// <summary>
 /// Represents the certificate authorities (CAs) that a cluster trusts. No others are trusted, including those of the system.

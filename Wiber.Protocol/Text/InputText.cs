@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Unicode;
-using Wiber.Client.Files;
+using Wiber.Protocol.Files;
 
-namespace Wiber.Client.Text;
+namespace Wiber.Protocol.Text;
 
 /// <summary>
 /// The exception that is thrown when text is not in a supported encoding. The message states the line, the invalid data and the

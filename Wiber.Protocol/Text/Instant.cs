@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace Wiber.Client.Text;
+namespace Wiber.Protocol.Text;
 
 /// <summary>Parses and formats ISO 8601 timestamps.</summary>
-internal static partial class Instant
+internal static partial class InstantText
 {
     private const DateTimeStyles Utc = DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal;
 

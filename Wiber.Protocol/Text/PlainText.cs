@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace Wiber.Client.Text;
+namespace Wiber.Protocol.Text;
 
 /// <summary>Converts text that was written for a terminal into the text that the terminal would show.</summary>
 internal static partial class PlainText

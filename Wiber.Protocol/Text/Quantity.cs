@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Wiber.Client.Text;
+namespace Wiber.Protocol.Text;
 
 /// <summary>Parses and formats durations, sizes and rates, such as <c>1h30m</c>, <c>512K</c> and <c>10mbit</c>.</summary>
 internal static class Quantity

@@ -1,4 +1,4 @@
-namespace Wiber.Client.Text;
+namespace Wiber.Protocol.Text;
 
 /// <summary>Finds the word that was probably meant.</summary>
 internal static class Spelling

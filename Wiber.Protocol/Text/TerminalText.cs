@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Wiber.Client.Text;
+namespace Wiber.Protocol.Text;
 
 /// <summary>Sanitizes untrusted text for display in a terminal.</summary>
 internal static class TerminalText

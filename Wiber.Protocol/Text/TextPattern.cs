@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 
-namespace Wiber.Client.Text;
+namespace Wiber.Protocol.Text;
 
 /// <summary>
 /// Searches UTF-8 data for a string, ignoring case. It skips to candidate positions and never backtracks (Knuth,

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Wiber.Client.Text;
+namespace Wiber.Protocol.Text;
 
 /// <summary>
 /// Rejects text with an unpaired surrogate, such as text truncated inside an emoji. UTF-8 cannot represent it, so the stored

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 
-namespace Wiber.Client.Transport;
+namespace Wiber.Protocol.Transport;
 
 internal static class Clocks
 {

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Wiber.Client.Transport;
+namespace Wiber.Protocol.Transport;
 
 /// <summary>A cluster as its nodes describe it in their response headers.</summary>
 /// <param name="Id">The cluster's name and the id of its history, separated by a slash.</param>

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Wiber.Client.Transport;
+namespace Wiber.Protocol.Transport;
 
 /// <summary>Sends <c>HEAD /healthz</c> on a new connection, before its pool can use it.</summary>
 internal static class HeadRequest

@@ -1,7 +1,7 @@
 using System.Net;
-using Wiber.Client.Security;
+using Wiber.Protocol.Security;
 
-namespace Wiber.Client.Transport;
+namespace Wiber.Protocol.Transport;
 
 /// <summary>
 /// Moves the requests for a node to a second pool, once the node has rejected one and asked for an <see cref="OwnerProof"/>. Where the

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Wiber.Client.Transport;
+namespace Wiber.Protocol.Transport;
 
 /// <summary>The headers that identify a cluster and route a request; see docs/reference/messages.md.</summary>
 internal static class RouteHeaders

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Wiber.Client.Transport;
+namespace Wiber.Protocol.Transport;
 
 /// <summary>Windows resends a SYN that was refused, and reports the refusal only after 2 s. Most probes have timed out by then.</summary>
 internal static class SynRetries

@@ -1,4 +1,4 @@
-namespace Wiber.Client.Transport;
+namespace Wiber.Protocol.Transport;
 
 /// <summary>
 /// Distinguishes a failed attempt from cancellation by the caller. Connections throw undocumented exceptions: for example,

@@ -1,7 +1,7 @@
 using System.Globalization;
+using Wiber.Admin.Measuring;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Measuring;
+using Wiber.Platform.Measuring;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Terminal;

@@ -1,14 +1,16 @@
 using System.CommandLine;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Members;
+using Wiber.Admin.Services;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Kafka;
 using Wiber.Client.Lifecycle;
-using Wiber.Client.Members;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
-using Wiber.Client.Services;
+using Wiber.Platform;
+using Wiber.Platform.Backups;
+using Wiber.Platform.Processes;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Terminal;
 

@@ -1,6 +1,6 @@
 using System.CommandLine.Parsing;
 using System.Globalization;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Tui.CommandLine;
 

@@ -2,9 +2,9 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
+using Wiber.Admin.Services;
 using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Services;
 using Wiber.Tui.Terminal;
 using Wiber.Tui.Verbs;
 

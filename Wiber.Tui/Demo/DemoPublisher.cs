@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Wiber.Client;
-using Wiber.Client.Api;
 
 namespace Wiber.Tui.Demo;
 

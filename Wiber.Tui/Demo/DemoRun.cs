@@ -1,10 +1,11 @@
 using System.Diagnostics;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Processes;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
+using Wiber.Protocol.Files;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 
 namespace Wiber.Tui.Demo;

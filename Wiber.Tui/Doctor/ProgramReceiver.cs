@@ -1,10 +1,9 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
-using Wiber.Client.Api.Groups;
+using Wiber.Admin.Diagnostics.Alerts;
+using Wiber.Admin.Processes;
 using Wiber.Client.Consuming;
-using Wiber.Client.Diagnostics.Alerts;
-using Wiber.Client.Processes;
 using Wiber.Tui.Handlers;
 
 namespace Wiber.Tui.Doctor;

@@ -1,7 +1,7 @@
+using Wiber.Admin.Diagnostics.Alerts;
+using Wiber.Admin.Services;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
-using Wiber.Client.Diagnostics.Alerts;
-using Wiber.Client.Services;
+using Wiber.Client.Problems;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Handlers;
 

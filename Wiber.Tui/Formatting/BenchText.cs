@@ -1,6 +1,6 @@
 using System.Globalization;
 using Wiber.Client.Diagnostics;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Tui.Formatting;
 

@@ -1,5 +1,3 @@
-using Wiber.Client.Api.Groups;
-
 namespace Wiber.Tui.Formatting;
 
 /// <summary>Formats failed jobs by cause.</summary>

@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 
 namespace Wiber.Tui.Formatting;

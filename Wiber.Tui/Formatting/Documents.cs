@@ -1,11 +1,9 @@
 using System.Text.Json.Serialization;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Backups;
+using Wiber.Admin.Members;
 using Wiber.Client.Diagnostics;
 using Wiber.Client.Lifecycle;
-using Wiber.Client.Members;
 using Wiber.Client.Mirroring;
+using Wiber.Platform.Backups;
 
 namespace Wiber.Tui.Formatting;
 

@@ -1,5 +1,3 @@
-using Wiber.Client.Api.Groups;
-
 namespace Wiber.Tui.Formatting;
 
 /// <summary>Formats the done and dead jobs per hour.</summary>

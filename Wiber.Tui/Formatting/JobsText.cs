@@ -1,8 +1,6 @@
 using System.Globalization;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Tui.Formatting;
 

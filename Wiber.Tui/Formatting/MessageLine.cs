@@ -3,11 +3,9 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Backups;
-using Wiber.Client.Members;
-using Wiber.Client.Text;
+using Wiber.Admin.Members;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Tui.Formatting;
 
@@ -51,7 +49,7 @@ internal static class MessageLine
     }
 
     private static string Format(DateTimeOffset time, bool isLocal) => isLocal
-        ? Instant.Format(time.ToLocalTime(), TimeFormat, TimeZoneInfo.Local)
+        ? InstantText.Format(time.ToLocalTime(), TimeFormat, TimeZoneInfo.Local)
         : time.UtcDateTime.ToString(TimeFormat + "Z", CultureInfo.InvariantCulture);
 }
 

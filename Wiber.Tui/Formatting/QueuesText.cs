@@ -1,5 +1,6 @@
-using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Tui.Formatting;
 

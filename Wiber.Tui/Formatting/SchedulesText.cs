@@ -1,6 +1,5 @@
 using System.Globalization;
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Tui.Formatting;
 
@@ -20,7 +19,7 @@ internal static class SchedulesText
         {
             string? Format(DateTimeOffset? time) => time is not { } known ? null
                 : palette.Width is not null && FindZone(schedule) is { } zone
-                    ? Instant.Format(
+                    ? InstantText.Format(
                         TimeZoneInfo.ConvertTime(known, zone), known.Second == 0 ? "yyyy-MM-dd HH:mm" : "yyyy-MM-dd HH:mm:ss", palette.Zone ?? TimeZoneInfo.Local)
                 : known.ToString("u", CultureInfo.InvariantCulture);
 

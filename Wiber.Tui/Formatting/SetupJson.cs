@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Wiber.Client.Api;
+using Wiber.Admin.Setup;
 using Wiber.Client.Setup;
 using Wiber.Tui.Workers;
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.Terminal;
 
 namespace Wiber.Tui.Formatting;

@@ -1,7 +1,6 @@
 using System.Globalization;
-using Wiber.Client.Api;
-using Wiber.Client.Diagnostics;
-using Wiber.Client.Text;
+using Wiber.Client.Problems;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Tui.Formatting;
 

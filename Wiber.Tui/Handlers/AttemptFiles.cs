@@ -1,8 +1,7 @@
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
-using Wiber.Client.Files;
-using Wiber.Client.Text;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Tui.Handlers;
 

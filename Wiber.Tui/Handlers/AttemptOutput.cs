@@ -1,6 +1,6 @@
-using Wiber.Client.Api;
-using Wiber.Client.Processes;
-using Wiber.Client.Text;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Tui.Handlers;
 

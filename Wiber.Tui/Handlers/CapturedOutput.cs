@@ -1,10 +1,9 @@
 using System.Text;
 using System.Text.Unicode;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Messages;
 using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Tui.Handlers;
 

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.IO.Pipes;
 using System.Runtime.InteropServices;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 
 namespace Wiber.Tui.Handlers;
 

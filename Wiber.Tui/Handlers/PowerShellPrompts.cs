@@ -1,7 +1,8 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text.RegularExpressions;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.Tui.Handlers;
 

@@ -4,7 +4,7 @@ using System.IO.Pipes;
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 
 namespace Wiber.Tui.Handlers;
 

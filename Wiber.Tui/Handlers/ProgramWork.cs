@@ -1,8 +1,7 @@
 using System.Runtime.InteropServices;
-using Wiber.Client.Api;
+using Wiber.Admin.Services;
 using Wiber.Client.Consuming;
-using Wiber.Client.Services;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.CommandLine;
 
 namespace Wiber.Tui.Handlers;

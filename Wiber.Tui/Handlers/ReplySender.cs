@@ -1,6 +1,5 @@
 using System.Text.Unicode;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 
 namespace Wiber.Tui.Handlers;

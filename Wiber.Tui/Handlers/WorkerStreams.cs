@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
-using Wiber.Client.Api;
-using Wiber.Client.Processes;
-using Wiber.Client.Services;
-using Wiber.Client.Text;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Services;
+using Wiber.Protocol.Text;
 using Wiber.Tui.Terminal;
 
 namespace Wiber.Tui.Handlers;

@@ -1,8 +1,8 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
-using Wiber.Client.Processes;
-using Wiber.Client.Text;
+using Wiber.Platform.Processes;
+using Wiber.Platform.Text;
 
 namespace Wiber.Tui.Terminal;
 

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Wiber.Client;
 
 namespace Wiber.Tui.Terminal;
 

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
+using Wiber.Platform.Processes;
 
 namespace Wiber.Tui.Terminal;
 

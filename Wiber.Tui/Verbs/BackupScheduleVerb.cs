@@ -1,6 +1,6 @@
 using System.CommandLine;
+using Wiber.Admin.Services;
 using Wiber.Client;
-using Wiber.Client.Services;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

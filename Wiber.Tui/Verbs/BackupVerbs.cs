@@ -1,10 +1,11 @@
 using System.CommandLine;
 using System.Globalization;
+using Wiber.Admin;
+using Wiber.Admin.Backups;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
-using Wiber.Client.Text;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Terminal;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Wiber.Client.Measuring;
+using Wiber.Admin.Measuring;
 using Wiber.Client.Messages;
 using Wiber.Tui.CommandLine;
 

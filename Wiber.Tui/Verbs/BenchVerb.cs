@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
+using Wiber.Admin.Measuring;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Measuring;
 using Wiber.Tui.Bench;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;

@@ -1,8 +1,9 @@
 using System.CommandLine;
+using Wiber.Admin.Security;
 using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Security;
 using Wiber.Client.Setup;
+using Wiber.Platform;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

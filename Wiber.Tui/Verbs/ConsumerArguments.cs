@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Tui.CommandLine;
 

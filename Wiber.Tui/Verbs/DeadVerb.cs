@@ -2,11 +2,12 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using Wiber.Admin.Queues;
+using Wiber.Admin.Reading;
+using Wiber.Admin.Text;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Reading;
 using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

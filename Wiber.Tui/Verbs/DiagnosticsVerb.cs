@@ -1,7 +1,7 @@
 using System.CommandLine;
+using Wiber.Admin.Diagnostics;
 using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

@@ -1,10 +1,11 @@
 using System.CommandLine;
+using Wiber.Admin.Diagnostics;
+using Wiber.Admin.Diagnostics.Alerts;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Consuming;
 using Wiber.Client.Diagnostics;
-using Wiber.Client.Diagnostics.Alerts;
+using Wiber.Client.Problems;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Doctor;
 using Wiber.Tui.Formatting;

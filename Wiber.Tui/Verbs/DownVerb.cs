@@ -1,8 +1,7 @@
+using Wiber.Admin.Lifecycle;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
-using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Wiber.Client.Configuration;
-using Wiber.Client.Faults;
+using Wiber.Protocol.Faults;
 
 namespace Wiber.Tui.Verbs;
 

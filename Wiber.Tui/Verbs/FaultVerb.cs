@@ -1,10 +1,11 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Text.Json;
-using Wiber.Client.Api;
+using Wiber.Admin.Faults;
 using Wiber.Client.Configuration;
 using Wiber.Client.Faults;
-using Wiber.Client.Text;
+using Wiber.Protocol.Faults;
+using Wiber.Protocol.Text;
 using Wiber.Tui.CommandLine;
 
 namespace Wiber.Tui.Verbs;

@@ -1,6 +1,5 @@
 using System.Net;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Gateway.Hosting;
 using Wiber.Tui.CommandLine;

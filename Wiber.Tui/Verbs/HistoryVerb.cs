@@ -1,6 +1,6 @@
 using System.CommandLine;
+using Wiber.Admin.Reading;
 using Wiber.Client;
-using Wiber.Client.Reading;
 using Wiber.Tui.CommandLine;
 
 namespace Wiber.Tui.Verbs;

@@ -1,6 +1,6 @@
 using System.CommandLine;
+using Wiber.Admin.Setup;
 using Wiber.Client.Configuration;
-using Wiber.Client.Setup;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;

@@ -1,5 +1,4 @@
 using Wiber.Client;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;

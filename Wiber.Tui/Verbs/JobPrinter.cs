@@ -1,4 +1,3 @@
-using Wiber.Client.Api.Groups;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

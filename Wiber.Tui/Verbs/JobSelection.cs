@@ -1,7 +1,5 @@
 using System.CommandLine;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.CommandLine;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
+using Wiber.Admin.Logs;
 using Wiber.Client.Configuration;
-using Wiber.Client.Logs;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Terminal;

@@ -1,8 +1,7 @@
 using System.CommandLine;
+using Wiber.Admin.Members;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Members;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

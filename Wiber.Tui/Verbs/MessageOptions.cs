@@ -1,8 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.CommandLine;
 
 namespace Wiber.Tui.Verbs;
@@ -177,7 +176,7 @@ internal sealed class FilterOptions
     /// <summary>Parses a timestamp or an age. Returns null for other text, and for an age that reaches back before the year 1.</summary>
     public static DateTimeOffset? ParseTime(string text, DateTimeOffset now) =>
         Quantity.TryParseTime(text, out long ms) && ms < now.UtcTicks / TimeSpan.TicksPerMillisecond ? now - TimeSpan.FromMilliseconds(ms)
-        : Instant.TryParseTyped(text, DateTimeStyles.AssumeLocal, out DateTimeOffset time) ? time
+        : InstantText.TryParseTyped(text, DateTimeStyles.AssumeLocal, out DateTimeOffset time) ? time
         : null;
 
     private static Option<string?> Text(string name, string helpName, string description, params string[] aliases) =>

@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Terminal;

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
+using Wiber.Admin.Mirroring;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Kafka;
 using Wiber.Client.Mirroring;

@@ -1,7 +1,8 @@
 using System.CommandLine;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using Wiber.Client.Api.Groups;
 using Wiber.Tui.CommandLine;
 
 namespace Wiber.Tui.Verbs;

@@ -1,11 +1,9 @@
 using System.CommandLine;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Services;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
-using Wiber.Client.Processes;
-using Wiber.Client.Services;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Handlers;
 using Wiber.Tui.Workers;

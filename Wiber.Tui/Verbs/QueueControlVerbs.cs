@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Wiber.Client;
-using Wiber.Client.Api.Groups;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

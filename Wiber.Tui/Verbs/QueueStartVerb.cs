@@ -1,10 +1,8 @@
 using System.CommandLine;
+using Wiber.Admin.Importing;
+using Wiber.Admin.Publishing;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
-using Wiber.Client.Importing;
-using Wiber.Client.Publishing;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Terminal;

@@ -1,8 +1,8 @@
 using System.CommandLine;
+using Wiber.Admin.Text;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

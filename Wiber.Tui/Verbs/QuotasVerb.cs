@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

@@ -1,10 +1,9 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
+using Wiber.Admin.Reading;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Consuming;
-using Wiber.Client.Reading;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
 

@@ -1,8 +1,7 @@
 using System.CommandLine;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Diagnostics;
 using Wiber.Client.Lifecycle;
+using Wiber.Client.Problems;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Terminal;

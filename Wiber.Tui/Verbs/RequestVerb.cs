@@ -1,8 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

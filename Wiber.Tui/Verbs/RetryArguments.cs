@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Wiber.Client.Consuming;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.CommandLine;
 
 namespace Wiber.Tui.Verbs;

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Tui.CommandLine;
 

@@ -1,8 +1,7 @@
 using System.CommandLine;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 
@@ -225,7 +224,7 @@ internal static class ScheduleVerb
         context.Print(context.IsJson ? [schedule.Json.GetRawText()] : SchedulesText.ToTable([schedule], context.Palette));
         if (!context.IsJson && schedule.NextRuns is [_, ..] runs)
         {
-            string times = string.Join(", ", runs.Select(run => Instant.Format(run, "ddd yyyy-MM-dd HH:mm:ss", TimeZoneInfo.Local)));
+            string times = string.Join(", ", runs.Select(run => InstantText.Format(run, "ddd yyyy-MM-dd HH:mm:ss", TimeZoneInfo.Local)));
             context.Print(context.Palette.Wrap([$"next runs in {schedule.TimeZone}: {times}"]));
         }
 

@@ -1,8 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
-using Wiber.Client.Api;
-using Wiber.Client.Importing;
-using Wiber.Client.Text;
+using Wiber.Admin.Importing;
+using Wiber.Protocol.Text;
 using Wiber.Tui.CommandLine;
 
 namespace Wiber.Tui.Verbs;
@@ -73,7 +72,7 @@ internal sealed class SendOptions
         CustomParser = result =>
         {
             string text = result.Tokens[0].Value;
-            if (Instant.TryParseTyped(text, DateTimeStyles.AssumeLocal, out DateTimeOffset time) && !Instant.IsPastTimeOfDay(text))
+            if (InstantText.TryParseTyped(text, DateTimeStyles.AssumeLocal, out DateTimeOffset time) && !InstantText.IsPastTimeOfDay(text))
             {
                 return time;
             }

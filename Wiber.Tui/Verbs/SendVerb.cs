@@ -1,12 +1,12 @@
 using System.Diagnostics;
 using System.Text;
+using Wiber.Admin.Importing;
+using Wiber.Admin.Publishing;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Files;
-using Wiber.Client.Importing;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
-using Wiber.Client.Text;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

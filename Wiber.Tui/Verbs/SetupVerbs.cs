@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Wiber.Admin.Setup;
 using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Setup;

@@ -1,9 +1,8 @@
 using System.CommandLine;
 using System.Text.Json;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

@@ -1,9 +1,10 @@
 using System.CommandLine;
 using System.Text.Json;
+using Wiber.Admin.Security;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
+using Wiber.Platform.Security;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

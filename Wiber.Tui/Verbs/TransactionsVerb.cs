@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

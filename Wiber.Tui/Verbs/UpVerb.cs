@@ -1,9 +1,9 @@
 using System.CommandLine;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
+using Wiber.Protocol.Processes;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 

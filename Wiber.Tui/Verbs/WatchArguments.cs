@@ -1,7 +1,7 @@
 using System.CommandLine;
-using Wiber.Client.Diagnostics.Alerts;
+using Wiber.Admin.Diagnostics.Alerts;
 using Wiber.Client.Security;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Workers;
 

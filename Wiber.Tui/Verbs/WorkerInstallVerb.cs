@@ -1,11 +1,12 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using Wiber.Admin.Processes;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
+using Wiber.Platform;
+using Wiber.Protocol.Security;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Workers;
 

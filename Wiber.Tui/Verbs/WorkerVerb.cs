@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Workers;

@@ -1,6 +1,8 @@
+using Wiber.Platform;
+
 namespace Wiber.Tui.Workers;
 
-/// <summary>The operating system's service manager, for workers. Failures are <see cref="Client.SetupException"/>s.</summary>
+/// <summary>The operating system's service manager, for workers. Failures are <see cref="SetupException"/>s.</summary>
 internal interface IWorkerServices
 {
     /// <summary>The directory that has each worker's <see cref="WorkerFiles"/>.</summary>

@@ -1,5 +1,5 @@
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
+using Wiber.Protocol.Files;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Handlers;
 

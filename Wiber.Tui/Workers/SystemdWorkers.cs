@@ -1,6 +1,6 @@
-using Wiber.Client;
-using Wiber.Client.Files;
-using Wiber.Client.Services;
+using Wiber.Admin.Services;
+using Wiber.Platform;
+using Wiber.Platform.Files;
 
 namespace Wiber.Tui.Workers;
 

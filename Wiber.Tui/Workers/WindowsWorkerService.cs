@@ -1,6 +1,6 @@
 using System.Runtime.Versioning;
 using System.ServiceProcess;
-using Wiber.Client.Services;
+using Wiber.Admin.Services;
 
 namespace Wiber.Tui.Workers;
 

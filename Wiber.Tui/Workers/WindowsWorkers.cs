@@ -1,7 +1,7 @@
 using System.Runtime.Versioning;
-using Wiber.Client;
-using Wiber.Client.Security;
-using Wiber.Client.Services;
+using Wiber.Admin.Services;
+using Wiber.Platform;
+using Wiber.Platform.Security;
 
 namespace Wiber.Tui.Workers;
 

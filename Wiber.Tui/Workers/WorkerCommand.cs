@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 
 namespace Wiber.Tui.Workers;
 

@@ -1,11 +1,11 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.IO.Pipes;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Services;
 using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
-using Wiber.Client.Services;
 using Wiber.Tui.CommandLine;
 
 namespace Wiber.Tui.Workers;

@@ -1,9 +1,10 @@
 using System.Diagnostics;
 using System.Text;
-using Wiber.Client;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
-using Wiber.Client.Services;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Services;
+using Wiber.Platform;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Files;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Actions;
 

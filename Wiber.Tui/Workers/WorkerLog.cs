@@ -1,5 +1,5 @@
 using System.Text;
-using Wiber.Client.Logs;
+using Wiber.Platform.Logs;
 
 namespace Wiber.Tui.Workers;
 

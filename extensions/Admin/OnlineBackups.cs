@@ -1,9 +1,9 @@
 using System.Diagnostics;
-using Wiber.Client.Api;
-using Wiber.Client.Backups;
-using Wiber.Client.Transport;
+using Wiber.Client;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Transport;
 
-namespace Wiber.Client;
+namespace Wiber.Admin;
 
 /// <summary>Backs up a running cluster.</summary>
 internal static class OnlineBackups

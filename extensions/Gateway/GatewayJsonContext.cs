@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using Wiber.Client.Api;
 using Wiber.Gateway.Cluster;
 using Wiber.Gateway.Conversations;
 using Wiber.Gateway.DeadLetters;

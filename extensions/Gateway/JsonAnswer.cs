@@ -3,7 +3,6 @@ using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
 

@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-
 namespace Wiber.Client.Hosting;
 
 /// <summary>

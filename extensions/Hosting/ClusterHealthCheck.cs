@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Wiber.Client.Api;
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 
 namespace Wiber.Client.Hosting;
 

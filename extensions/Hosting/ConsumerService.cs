@@ -2,10 +2,8 @@ using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
-using Wiber.Client.Telemetry;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Client.Hosting;
 

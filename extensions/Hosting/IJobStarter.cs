@@ -1,6 +1,4 @@
 using System.Text.Json;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Hosting;
 

@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-
 namespace Wiber.Client.Hosting;
 
 /// <summary>Represents a topic whose messages have a single type. Tests can substitute their own implementation.</summary>

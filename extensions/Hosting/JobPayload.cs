@@ -2,9 +2,8 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Client.Hosting;
 

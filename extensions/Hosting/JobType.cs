@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text.RegularExpressions;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 
 namespace Wiber.Client.Hosting;

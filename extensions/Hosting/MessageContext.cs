@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Wiber.Client.Api;
 
 namespace Wiber.Client.Hosting;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Wiber.Client.Telemetry;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Client.Hosting;
 

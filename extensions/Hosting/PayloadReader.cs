@@ -1,9 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.Unicode;
-using Wiber.Client.Api;
 using Wiber.Client.Consuming;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Client.Hosting;
 

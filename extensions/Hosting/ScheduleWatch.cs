@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using Microsoft.Extensions.Hosting;
-using Wiber.Client.Api;
 
 namespace Wiber.Client.Hosting;
 

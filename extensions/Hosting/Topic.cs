@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization.Metadata;
-using Wiber.Client.Api;
-using Wiber.Client.Telemetry;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Client.Hosting;
 

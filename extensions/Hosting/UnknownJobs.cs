@@ -1,6 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Hosting;
 

@@ -5,8 +5,6 @@ using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Hosting;
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Configuration;
-using Wiber.Client.Api;
 
 namespace Wiber.Client.Hosting;
 

@@ -4,7 +4,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 
 namespace Wiber.Client.Hosting;

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Configuration;
-using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 
 namespace Wiber.Client.Hosting;

@@ -1,7 +1,7 @@
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
+using Wiber.Admin.Mirroring;
 using Wiber.Client.Api;
-using Wiber.Client.Mirroring;
 
 namespace Wiber.Kafka;
 

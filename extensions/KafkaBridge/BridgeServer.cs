@@ -5,13 +5,14 @@ using System.Text.Json;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Kafka;
 using Wiber.Kafka.Groups;
 using Wiber.Kafka.Publishing;
 using Wiber.Kafka.Reading;
 using Wiber.Kafka.Topics;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Api.Groups;
 
 namespace Wiber.Kafka;
 
@@ -208,8 +209,8 @@ internal sealed class BridgeServer : IAsyncDisposable
 
         context.Response.StatusCode = problem.Status;
         await context.Response.WriteAsJsonAsync(
-            new Problem { Status = problem.Status, Code = problem.Code, Detail = problem.Message },
-            WiberJsonContext.Default.Problem,
+            new ProblemDocument { Status = problem.Status, Code = problem.Code, Detail = problem.Message },
+            WiberJsonContext.Default.ProblemDocument,
             "application/problem+json",
             context.RequestAborted);
     }

@@ -1,6 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Hosting;
 

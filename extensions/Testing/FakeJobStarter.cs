@@ -1,10 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Hosting;
 using Wiber.Client.Messages;
-using Wiber.Client.Publishing;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Client.Testing;
 

@@ -1,8 +1,10 @@
-using Wiber.Client.Api;
+using Wiber.Admin.Faults;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
 using Wiber.Client.Faults;
-using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
+using Wiber.Protocol.Faults;
 
 namespace Wiber.Client.Testing;
 

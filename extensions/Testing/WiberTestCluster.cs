@@ -1,7 +1,7 @@
-using Wiber.Client.Api;
+using Wiber.Admin.Faults;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Faults;
-using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 
 namespace Wiber.Client.Testing;

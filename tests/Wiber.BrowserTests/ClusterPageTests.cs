@@ -1,9 +1,12 @@
 using Microsoft.Playwright;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 using Wiber.Gateway.Hosting;
+using Wiber.Protocol.Processes;
 using Wiber.Testing;
 using static Microsoft.Playwright.Assertions;
 

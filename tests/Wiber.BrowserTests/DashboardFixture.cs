@@ -1,7 +1,7 @@
 using System.Net;
 using Microsoft.Playwright;
+using Wiber.Admin.Processes;
 using Wiber.Client;
-using Wiber.Client.Processes;
 using Wiber.Gateway.Hosting;
 using Wiber.Testing;
 

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Processes;
 using static Microsoft.Playwright.Assertions;
 
 namespace Wiber.BrowserTests;

@@ -1,6 +1,6 @@
 using Microsoft.Playwright;
+using Wiber.Admin.Processes;
 using Wiber.Client.Api;
-using Wiber.Client.Processes;
 using Wiber.Gateway.Hosting;
 using Wiber.Testing;
 using static Microsoft.Playwright.Assertions;

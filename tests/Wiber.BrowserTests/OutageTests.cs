@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
+using Wiber.Admin.Processes;
 using Wiber.Client.Api;
-using Wiber.Client.Processes;
 using Wiber.Gateway.Hosting;
 using Wiber.Testing;
 using static Microsoft.Playwright.Assertions;

@@ -3,7 +3,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Client.Messages;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Processes;
 using static Microsoft.Playwright.Assertions;
 
 namespace Wiber.BrowserTests;

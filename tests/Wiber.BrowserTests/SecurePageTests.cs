@@ -1,7 +1,7 @@
 using Microsoft.Playwright;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Gateway.Hosting;
 using Wiber.Testing;

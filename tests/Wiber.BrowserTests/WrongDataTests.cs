@@ -3,6 +3,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
+using Wiber.Protocol.Api.Groups;
 using Wiber.Testing.Jobs;
 using static Microsoft.Playwright.Assertions;
 

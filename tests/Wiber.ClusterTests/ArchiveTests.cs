@@ -1,8 +1,10 @@
-using Wiber.Client;
+using Wiber.Admin;
+using Wiber.Admin.Backups;
 using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Platform.Backups;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

@@ -1,9 +1,13 @@
 using System.Globalization;
+using Wiber.Admin;
+using Wiber.Admin.Backups;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

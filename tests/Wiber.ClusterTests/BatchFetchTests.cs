@@ -7,6 +7,7 @@ using System.Text;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

@@ -1,8 +1,9 @@
 using System.Diagnostics;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.ClusterTests;
 

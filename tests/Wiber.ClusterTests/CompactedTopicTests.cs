@@ -1,9 +1,10 @@
 using System.Text;
+using Wiber.Admin.Backups;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Lifecycle;
+using Wiber.Platform.Backups;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

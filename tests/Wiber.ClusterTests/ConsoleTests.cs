@@ -1,6 +1,8 @@
 using System.Text.Json;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Processes;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

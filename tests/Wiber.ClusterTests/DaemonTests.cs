@@ -1,9 +1,12 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using Wiber.Admin.Processes;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

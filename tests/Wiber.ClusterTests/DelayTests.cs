@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Protocol.Api;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

@@ -1,11 +1,11 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
+using Wiber.Admin.Processes;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
-using Wiber.Client.Security;
 using Wiber.Gateway.Hosting;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

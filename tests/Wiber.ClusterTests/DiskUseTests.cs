@@ -1,7 +1,7 @@
-using Wiber.Client;
+using Wiber.Admin;
 using Wiber.Client.Api;
-using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
+using Wiber.Platform.Backups;
 using Wiber.Testing;
 using Xunit.Abstractions;
 

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Protocol.Messages;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

@@ -1,11 +1,14 @@
 using System.Text;
-using Wiber.Client;
+using Wiber.Admin;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Security;
 using Wiber.Client.Api;
-using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
 using Wiber.Client.Security;
 using Wiber.ClusterTests.Security;
+using Wiber.Platform.Backups;
+using Wiber.Platform.Files;
+using Wiber.Platform.Security;
 using Wiber.Testing;
 using Wiber.Testing.Disks;
 

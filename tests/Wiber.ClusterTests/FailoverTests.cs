@@ -1,6 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Processes;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

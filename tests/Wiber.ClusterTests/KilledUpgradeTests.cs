@@ -3,8 +3,9 @@ using System.Text.Json.Nodes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Api;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

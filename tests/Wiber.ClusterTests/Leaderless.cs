@@ -11,6 +11,6 @@ internal static class Leaderless
         using HttpClient http = cluster.CreateHttpClient(followsRedirects: false);
         using HttpResponseMessage response = await http.PostAsJsonAsync(
             new Uri(cluster.Address(node).ClientUri, $"/v1/topics/{topic}/messages"), new { payload = "must not be" });
-        Assert.Equal(WiberErrorCodes.NoLeader, (await response.Content.ReadFromJsonAsync<Problem>())!.Code);
+        Assert.Equal(WiberErrorCodes.NoLeader, (await response.Content.ReadFromJsonAsync<ProblemDocument>())!.Code);
     }
 }

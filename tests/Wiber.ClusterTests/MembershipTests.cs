@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Wiber.Admin.Processes;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;

@@ -1,7 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

@@ -1,7 +1,8 @@
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

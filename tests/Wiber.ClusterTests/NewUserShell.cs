@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

@@ -1,6 +1,7 @@
 using System.Net.ServerSentEvents;
 using System.Text.Json;
 using Wiber.Client.Api;
+using Wiber.Protocol.Api;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

@@ -1,10 +1,10 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Text;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Messages;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Messages;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

@@ -1,11 +1,13 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Text.Json;
+using Wiber.Admin;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Lifecycle;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Api;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

@@ -1,5 +1,5 @@
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 
 namespace Wiber.ClusterTests;
 

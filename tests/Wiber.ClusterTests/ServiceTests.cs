@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Net;
 using System.Text.RegularExpressions;
+using Wiber.Admin.Processes;
 using Wiber.Client.Api;
-using Wiber.Client.Processes;
 using Wiber.ClusterTests.Hosts;
 using Wiber.Testing;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
+using Wiber.Admin.Processes;
 using Wiber.Client.Api;
-using Wiber.Client.Processes;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

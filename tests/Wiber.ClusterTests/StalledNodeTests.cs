@@ -3,13 +3,14 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Net.WebSockets;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Reading;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Consuming;
-using Wiber.Client.Processes;
-using Wiber.Client.Reading;
 using Wiber.Gateway.Hosting;
+using Wiber.Protocol.Api;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;
@@ -85,7 +86,7 @@ public sealed class StalledNodeTests : IAsyncLifetime, IDisposable
         foreach (HttpResponseMessage response in (HttpResponseMessage[])[.. await Task.WhenAll(waiting), await GetAsync(node, $"{Topic}/stream")])
         {
             Assert.Equal(HttpStatusCode.ServiceUnavailable, response.StatusCode);
-            Assert.Equal(WiberErrorCodes.NoLeader, (await response.Content.ReadFromJsonAsync<Problem>())!.Code);
+            Assert.Equal(WiberErrorCodes.NoLeader, (await response.Content.ReadFromJsonAsync<ProblemDocument>())!.Code);
         }
 
         Assert.Contains(": no_leader: ", await events.Content.ReadAsStringAsync(_deadline.Token), StringComparison.Ordinal);

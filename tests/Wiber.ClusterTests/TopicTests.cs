@@ -1,7 +1,8 @@
 using System.Net;
 using System.Text.Json;
 using Wiber.Client.Api;
-using Wiber.Client.Messages;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

@@ -2,7 +2,7 @@ using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Processes;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests;

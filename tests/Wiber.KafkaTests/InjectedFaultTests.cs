@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using Confluent.Kafka;
+using Wiber.Admin.Faults;
 using Wiber.Client.Faults;
+using Wiber.Protocol.Faults;
 using Wiber.Testing;
 
 namespace Wiber.KafkaTests;

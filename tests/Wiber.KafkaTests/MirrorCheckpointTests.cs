@@ -1,9 +1,13 @@
+using Wiber.Admin.Mirroring;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
 using Wiber.Client.Security;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 using static Wiber.KafkaTests.MirrorClusters;
 

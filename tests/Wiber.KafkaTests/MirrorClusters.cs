@@ -1,7 +1,7 @@
+using Wiber.Admin.Mirroring;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Kafka;
-using Wiber.Client.Mirroring;
 using Wiber.Testing;
 
 namespace Wiber.KafkaTests;

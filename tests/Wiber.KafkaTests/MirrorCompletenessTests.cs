@@ -1,9 +1,11 @@
+using Wiber.Admin.Mirroring;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Mirroring;
+using Wiber.Protocol.Api;
 using Wiber.Testing;
 using static Wiber.KafkaTests.MirrorClusters;
 

@@ -1,13 +1,15 @@
 using System.Diagnostics;
+using Wiber.Admin.Mirroring;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Kafka;
-using Wiber.Client.Messages;
 using Wiber.Client.Mirroring;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Messages;
 using Wiber.Testing;
 using static Wiber.KafkaTests.MirrorClusters;
 

@@ -1,3 +1,4 @@
+using Wiber.Admin.Mirroring;
 using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Mirroring;

@@ -1,3 +1,4 @@
+using Wiber.Admin.Mirroring;
 using Wiber.Client.Api;
 using Wiber.Client.Mirroring;
 using Wiber.Testing;

@@ -1,5 +1,5 @@
+using Wiber.Admin.Mirroring;
 using Wiber.Client.Api;
-using Wiber.Client.Mirroring;
 using Wiber.Testing;
 using static Wiber.KafkaTests.MirrorClusters;
 

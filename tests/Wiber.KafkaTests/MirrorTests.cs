@@ -1,5 +1,6 @@
 using System.Text;
 using Confluent.Kafka;
+using Wiber.Admin.Mirroring;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;

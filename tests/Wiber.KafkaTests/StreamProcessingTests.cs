@@ -4,6 +4,8 @@ using System.Globalization;
 using Confluent.Kafka;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 
 namespace Wiber.KafkaTests;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 
 namespace Wiber.Trials;
 

@@ -1,7 +1,7 @@
 using Confluent.Kafka;
+using Wiber.Admin.Processes;
 using Wiber.Client.Api;
 using Wiber.Client.Lifecycle;
-using Wiber.Client.Processes;
 using Wiber.Testing;
 
 namespace Wiber.Trials;

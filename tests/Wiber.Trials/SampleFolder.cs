@@ -1,10 +1,10 @@
 using System.IO.Compression;
 using System.Text;
 using Confluent.Kafka;
-using Wiber.Client;
-using Wiber.Client.Backups;
+using Wiber.Admin;
 using Wiber.Client.Configuration;
 using Wiber.Client.Lifecycle;
+using Wiber.Platform.Backups;
 using Wiber.Testing;
 
 namespace Wiber.Trials;

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
+using Wiber.Admin.Measuring;
 using Wiber.Client.Api;
-using Wiber.Client.Measuring;
 using Wiber.Testing;
 
 namespace Wiber.Trials;

@@ -1,8 +1,9 @@
 using System.Diagnostics;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Testing;
 
 namespace Wiber.Trials;

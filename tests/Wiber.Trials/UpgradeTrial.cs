@@ -1,9 +1,10 @@
 using System.Text;
 using Confluent.Kafka;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Lifecycle;
-using Wiber.Client.Processes;
 using Wiber.Testing;
 
 namespace Wiber.Trials;

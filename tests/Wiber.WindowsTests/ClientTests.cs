@@ -1,6 +1,5 @@
-using Wiber.Client.Api;
-using Wiber.Client.Processes;
-using Wiber.Client.Security;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Security;
 using Wiber.Testing;
 
 namespace Wiber.WindowsTests;

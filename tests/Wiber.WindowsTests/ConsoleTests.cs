@@ -1,6 +1,5 @@
 using System.Text.Json;
-using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 
 namespace Wiber.WindowsTests;
 

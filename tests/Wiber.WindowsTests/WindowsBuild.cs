@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Reflection;
 using System.Text;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 
 namespace Wiber.WindowsTests;
 

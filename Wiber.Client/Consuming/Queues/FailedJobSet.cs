@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Consuming.Queues;
 

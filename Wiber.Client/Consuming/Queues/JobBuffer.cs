@@ -1,7 +1,5 @@
 using System.Runtime.ExceptionServices;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Transport;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Consuming.Queues;
 

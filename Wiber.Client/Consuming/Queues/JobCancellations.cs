@@ -1,5 +1,3 @@
-using Wiber.Client.Api.Groups;
-
 namespace Wiber.Client.Consuming.Queues;
 
 /// <summary>Passes the cancellations in a session's heartbeats to its handlers. One can arrive before its lease. Thread-safe.</summary>

@@ -1,9 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
-using Wiber.Client.Transport;
+using Wiber.Protocol.Text;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Consuming.Queues;
 

@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Client.Consuming.Queues;
 

@@ -1,5 +1,4 @@
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Client.Consuming.Queues;
 

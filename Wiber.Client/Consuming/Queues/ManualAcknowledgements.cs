@@ -1,6 +1,4 @@
 using System.Runtime.CompilerServices;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 
 namespace Wiber.Client.Consuming.Queues;
 

@@ -1,5 +1,3 @@
-using Wiber.Client.Api.Groups;
-
 namespace Wiber.Client.Consuming.Queues;
 
 /// <summary>

@@ -1,6 +1,6 @@
 using System.Text;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Client.Consuming.Queues;
 

@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Transport.Policy;
 
 namespace Wiber.Client.Consuming.Queues;

@@ -1,6 +1,6 @@
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Api.Groups;
+namespace Wiber.Client.Consuming.Queues;
 
 /// <summary>A queue as every front end shows it: one status word, and its counts.</summary>
 internal sealed record QueueSummary(GroupDescription Group, QueueJobs Jobs)

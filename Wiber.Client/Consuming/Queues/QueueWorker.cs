@@ -1,7 +1,5 @@
 using System.Runtime.CompilerServices;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Client.Consuming.Queues;
 

@@ -1,6 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-
 namespace Wiber.Client.Consuming.Queues;
 
 /// <summary>Finds a run by the names that front ends show and a node does not take: a shortened ID, or any name of its first job.</summary>

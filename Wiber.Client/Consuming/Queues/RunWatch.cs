@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Transport;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Consuming.Queues;
 

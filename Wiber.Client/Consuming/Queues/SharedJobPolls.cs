@@ -1,7 +1,5 @@
 using System.Diagnostics;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Transport;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Consuming.Queues;
 

@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using Wiber.Client.Api;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Transport.Policy;
 

@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-
 namespace Wiber.Client.Transport.Policy;
 
 /// <summary>What follows an attempt: the call's result, its error, or else another attempt after a delay.</summary>
@@ -64,7 +62,7 @@ internal sealed partial class Call
     public PendingRequest CreateAttempt()
     {
         _route = Request.IsVerification ? _route : _links.Resolve(Node, isLarge: Request.Body.Length >= SocketMeter.ChunkBytes);
-        return new PendingRequest(_links, Budget is null ? RequestKind.Pinned : RequestKind.Failover, Request, Node, _route)
+        return new PendingRequest(_links, Budget is null ? PendingKind.Pinned : PendingKind.Failover, Request, Node, _route)
         {
             Budget = Budget,
         };

@@ -1,5 +1,4 @@
 using System.Net;
-using Wiber.Client.Api;
 
 namespace Wiber.Client.Transport.Policy;
 

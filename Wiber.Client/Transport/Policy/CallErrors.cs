@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-
 namespace Wiber.Client.Transport.Policy;
 
 /// <summary>Derives the error of a call from those of its attempts. It never claims that an unconfirmed write is not stored.</summary>

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using Wiber.Client.Api;
 
 namespace Wiber.Client.Transport.Policy;
 
@@ -91,7 +90,7 @@ internal sealed class ClientPolicy(LinkTable links, WiberClientOptions options, 
         _requests.ExceptWith(abandoned);
         NodeLink? only = links.ListNodes() is [var node] ? links[node] : null;
         ILookup<NodeLink, PendingRequest> movable = _requests
-            .Where(request => request.Kind == RequestKind.Stream || (request.Kind != RequestKind.Pinned && request.Node != only))
+            .Where(request => request.Kind == PendingKind.Stream || (request.Kind != PendingKind.Pinned && request.Node != only))
             .ToLookup(request => request.Node);
         foreach (NodeLink link in links.All.Where(link => link.Watch(movable[link], links, options.ConnectTimeout.ToMs())))
         {
@@ -130,7 +129,7 @@ internal sealed class ClientPolicy(LinkTable links, WiberClientOptions options, 
     {
         // If a proxy drops the routing header, the entry responds itself, which only a call with failover can accept.
         Route route = request.Route;
-        bool isOtherNode = request is { Kind: RequestKind.Pinned, Request.PathAndQuery: not "/healthz" }
+        bool isOtherNode = request is { Kind: PendingKind.Pinned, Request.PathAndQuery: not "/healthz" }
             && isSuccess && origin.Node != route.Node;
         return route.IsIndirect && (origin.Unreachable is not null || isOtherNode)
             ? new WiberApiException(

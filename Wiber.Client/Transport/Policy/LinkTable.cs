@@ -1,3 +1,5 @@
+using Wiber.Protocol.Transport;
+
 namespace Wiber.Client.Transport.Policy;
 
 /// <summary>

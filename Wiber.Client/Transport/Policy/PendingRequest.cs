@@ -1,6 +1,6 @@
 namespace Wiber.Client.Transport.Policy;
 
-internal enum RequestKind
+internal enum PendingKind
 {
     /// <summary>A request for one particular node.</summary>
     Pinned,
@@ -35,7 +35,7 @@ internal sealed class PendingRequest
     private long _lastMoved = Timing.Never;
     private long _sent;
 
-    public PendingRequest(LinkTable links, RequestKind kind, ApiRequest request, Uri node, Route route)
+    public PendingRequest(LinkTable links, PendingKind kind, ApiRequest request, Uri node, Route route)
     {
         (_time, Kind, Request, Route) = (links.Time, kind, request, route);
         (_timeoutMs, WaitMs) = (request.AttemptTimeout.ToMs(), request.Wait.ToMs());
@@ -44,10 +44,10 @@ internal sealed class PendingRequest
         Node = request.IsVerification ? new NodeLink(node, _time, []) : links[node];
         Host = links.FindHost(route.Address);
         Restart();
-        NextSample = kind == RequestKind.Stream ? Timing.Forever : Start + Timing.StepMs;
+        NextSample = kind == PendingKind.Stream ? Timing.Forever : Start + Timing.StepMs;
     }
 
-    public RequestKind Kind { get; }
+    public PendingKind Kind { get; }
 
     public ApiRequest Request { get; }
 
@@ -71,7 +71,7 @@ internal sealed class PendingRequest
     public long NextSample { get; private set; }
 
     /// <summary>Only these requests wait for replication, which the leader's reports are about.</summary>
-    private bool UsesReports => Kind != RequestKind.Pinned && (Request.IsWrite || Request.IsBridged);
+    private bool UsesReports => Kind != PendingKind.Pinned && (Request.IsWrite || Request.IsBridged);
 
     /// <summary>Any response on a publish connection counts for all its messages, because they wait for each other.</summary>
     public void Restart() => (Start, _sent, Expiry) = (_time.Now, _time.Now, _time.Now + _timeoutMs);
@@ -115,7 +115,7 @@ internal sealed class PendingRequest
     private void NoteBytes(ByteCounts counts)
     {
         // The kernel of a suspended node acknowledges each new message of a pipeline, so only the delivery of a backlog counts.
-        bool isPipelined = Kind == RequestKind.Pipelined;
+        bool isPipelined = Kind == PendingKind.Pipelined;
         ByteCounts before = _previous.Counts;
         bool isSending = counts.Delivered > before.Delivered && (!isPipelined || counts.Delivered < before.Submitted);
         bool isSame = counts.Connection == before.Connection;

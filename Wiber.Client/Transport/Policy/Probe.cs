@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-
 namespace Wiber.Client.Transport.Policy;
 
 /// <summary>A <c>GET /healthz</c> that the policy has ordered. The driver sends it, and then calls <see cref="End"/>.</summary>

@@ -1,4 +1,4 @@
-using Wiber.Client.Api;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Transport.Policy;
 

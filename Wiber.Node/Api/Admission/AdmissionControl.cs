@@ -1,5 +1,4 @@
 using System.Text;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Connections;
@@ -18,7 +17,9 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Admission;
 

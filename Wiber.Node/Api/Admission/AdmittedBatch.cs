@@ -47,7 +47,7 @@ internal class PendingBatch(AdmittedBatch batch, ProposalAcks acks = ProposalAck
 {
     public BatchCharge Charge { get; } = batch.Charge;
 
-    /// <summary>A value of <see cref="Client.Api.PublishHint"/>, or null.</summary>
+    /// <summary>A value of <see cref="PublishHint"/>, or null.</summary>
     public string? Hint { get; } = batch.Hint;
 }
 

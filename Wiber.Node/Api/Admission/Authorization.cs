@@ -1,12 +1,11 @@
 using System.Text;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Mirroring;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker.Reading;
-using MessageFilter = Wiber.Node.Broker.Reading.MessageFilter;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Admission;
 
@@ -68,7 +67,7 @@ internal static class Authorization
     /// <param name="topic">The topic.</param>
     /// <param name="headers">The header conditions of the read.</param>
     /// <exception cref="ProblemException">The read is not limited to the replies to one request.</exception>
-    public static MessageFilter.Condition? Narrow(Caller caller, string topic, IEnumerable<HeaderCondition> headers)
+    public static ReadFilter.Condition? Narrow(Caller caller, string topic, IEnumerable<HeaderCondition> headers)
     {
         if (caller.May(ClientAction.ReadTopic, topic))
         {

@@ -1,11 +1,10 @@
-using Wiber.Client.Messages;
-using Wiber.Client.Mirroring;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Admission;
 

@@ -1,6 +1,5 @@
 using System.Text;
-using Wiber.Client.Api;
-using Wiber.Client.Security;
+using Wiber.Node.Api.Problems;
 using Wiber.Node.Background;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -8,7 +7,8 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Admission;
 

@@ -1,13 +1,11 @@
 using System.Text;
-using Wiber.Client.Api;
-using Wiber.Client.Kafka;
 using Wiber.Client.Messages;
-using Wiber.Client.Mirroring;
-using Wiber.Client.Security;
+using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Admission;
 

@@ -2,6 +2,8 @@ using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Quotas;
 using Wiber.Node.Api.Security;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Admission;
 
@@ -86,7 +88,7 @@ internal readonly record struct Caller
     /// <summary>Whether its messages are records of jobs that the node has already fitted to the quota of stored bytes.</summary>
     public bool StoresRecords { get; init; }
 
-    /// <summary>A value of <see cref="Client.Api.PublishHint"/>, or null.</summary>
+    /// <summary>A value of <see cref="PublishHint"/>, or null.</summary>
     public string? Hint { get; init; }
 
     /// <summary>The sender of an HTTP request that has passed the access gate.</summary>

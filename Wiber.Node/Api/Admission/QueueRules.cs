@@ -1,10 +1,9 @@
-using Wiber.Client.Api;
-using Wiber.Client.Text;
 using Wiber.Node.Api.Groups;
+using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.StateMachine;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Node.Api.Admission;
 

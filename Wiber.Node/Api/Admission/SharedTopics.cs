@@ -2,17 +2,16 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Mirroring;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Admission;
 

@@ -1,9 +1,7 @@
-using Wiber.Client.Api;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Raft;
-using ConnectedClient = Wiber.Node.Api.Connections.ConnectedClient;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Api.Cluster;
 
@@ -15,12 +13,12 @@ internal sealed class ClientsEndpoint(NodeId self, ConnectedClients clients)
 
     public Task HandleAsync(HttpContext context)
     {
-        ConnectedClient[] all = clients.ToArray();
+        ClientRecord[] all = clients.ToArray();
         var list = new ClientList { Node = self.Value, Count = all.Length, Clients = [.. all.TakeLast(ClientsMax).Select(Describe)] };
         return JsonAnswer.WriteAsync(context.Response, list, WiberJsonContext.Default.ClientList);
     }
 
-    private static Client.Api.ConnectedClient Describe(ConnectedClient client) => new()
+    private static ConnectedClient Describe(ClientRecord client) => new()
     {
         Protocol = client.Protocol,
         Address = client.Address?.ToString(),

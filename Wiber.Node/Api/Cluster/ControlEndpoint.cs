@@ -1,10 +1,8 @@
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
-using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Cluster;
 

@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
@@ -6,7 +5,6 @@ using Wiber.Node.Clock;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
-using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Cluster;
 

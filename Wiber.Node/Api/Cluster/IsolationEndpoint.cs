@@ -1,10 +1,8 @@
 using System.Net;
-using Wiber.Client.Api;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
-using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Cluster;
 
@@ -28,7 +26,7 @@ internal sealed class IsolationEndpoint(
         RequireThisMachine(context.Connection);
         IsolationRequest wanted = await SmallBody.ReadAsync(
             context.Request, WiberJsonContext.Default.IsolationRequest, Invalid);
-        IReadOnlyDictionary<string, IReadOnlyList<NodeAddress>>? chosen = wanted.Peers is null ? null : Choose(wanted.Peers);
+        IReadOnlyDictionary<string, IReadOnlyList<NodeEndpoints>>? chosen = wanted.Peers is null ? null : Choose(wanted.Peers);
         Change(isolation =>
         {
             if (chosen is null)
@@ -121,7 +119,7 @@ internal sealed class IsolationEndpoint(
         : network.Isolation.IsAny ? "isolated from any node that joins" : "healed: not isolated from any peer";
 
     /// <summary>Where the nodes are reached that are named, if all of them are other nodes of this cluster.</summary>
-    private Dictionary<string, IReadOnlyList<NodeAddress>> Choose(IReadOnlyList<string> names)
+    private Dictionary<string, IReadOnlyList<NodeEndpoints>> Choose(IReadOnlyList<string> names)
     {
         SmallBody.RequireNoNull(names, "peers", Invalid);
         if (names.Count == 0)
@@ -129,7 +127,7 @@ internal sealed class IsolationEndpoint(
             throw new ProblemException(Invalid("the peers list is empty; specify at least one node to isolate this node from"));
         }
 
-        var chosen = new Dictionary<string, IReadOnlyList<NodeAddress>>(StringComparer.Ordinal);
+        var chosen = new Dictionary<string, IReadOnlyList<NodeEndpoints>>(StringComparer.Ordinal);
         foreach (string name in names)
         {
             chosen[name] = name == self.Value

@@ -1,7 +1,9 @@
 using System.Globalization;
-using Wiber.Client.Files;
+using Wiber.Platform.Logs;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Messages;
 
-namespace Wiber.Client.Logs;
+namespace Wiber.Node.Api.Cluster;
 
 /// <summary>
 /// Reads a rotating log file in chunks, for readers that disconnect and resume. A cursor consists of the checksum of a file's

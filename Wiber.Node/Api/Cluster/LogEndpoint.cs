@@ -1,13 +1,10 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Logs;
-using Wiber.Client.Measuring;
-using Wiber.Client.Processes;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Platform.Measuring;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.Node.Api.Cluster;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
@@ -37,7 +36,7 @@ internal sealed class MemberChanges(
     public async Task AddAsync(HttpRequest request, NodeConfig address, bool isLearner, CancellationToken aborted)
     {
         leadership.Require(request);
-        NodeAddress found = nodeAddresses.At(address.Host, address.Port, address.PeerPort);
+        NodeEndpoints found = nodeAddresses.At(address.Host, address.Port, address.PeerPort);
         (ulong disk, PeerIdentity identity) = await IdentifyAsync(address.Id, found.Peers, aborted);
         if (MembershipClaim.ShowsAdmission(identity) && identity.SharesNoDiskWith(loop.Status.Membership))
         {
@@ -102,7 +101,7 @@ internal sealed class MemberChanges(
 
     /// <summary>Takes a member in again that came back with another disk.</summary>
     /// <exception cref="ProblemException">Refused, or the outcome is not known.</exception>
-    public async Task ReplaceDiskAsync(HttpRequest request, NodeId id, NodeAddress? announced, CancellationToken aborted)
+    public async Task ReplaceDiskAsync(HttpRequest request, NodeId id, NodeEndpoints? announced, CancellationToken aborted)
     {
         leadership.Require(request);
         Member member = loop.Status.Membership.FindName(id.Value) ?? throw new ProblemException(MemberProblems.Unknown(id.Value));
@@ -113,8 +112,8 @@ internal sealed class MemberChanges(
         }
 
         // The announced address is recorded only after the checks, or a retired host would divert requests from the member.
-        IEnumerable<NodeAddress> known = nodeAddresses.Of(id.Value, member);
-        (NodeAddress address, PeerIdentity applicant) =
+        IEnumerable<NodeEndpoints> known = nodeAddresses.Of(id.Value, member);
+        (NodeEndpoints address, PeerIdentity applicant) =
             await RequireThereAsync(id, announced is null ? known : known.Prepend(announced).DistinctBy(each => each.Peers), aborted);
         if (MembershipClaim.ShowsAdmission(applicant) || await IsRunningAsync(member, aborted))
         {
@@ -180,11 +179,11 @@ internal sealed class MemberChanges(
     }
 
     /// <exception cref="ProblemException">At none of the addresses answers this disk.</exception>
-    private async Task<(NodeAddress Address, PeerIdentity Identity)> RequireThereAsync(
-        NodeId id, IEnumerable<NodeAddress> addresses, CancellationToken aborted)
+    private async Task<(NodeEndpoints Address, PeerIdentity Identity)> RequireThereAsync(
+        NodeId id, IEnumerable<NodeEndpoints> addresses, CancellationToken aborted)
     {
         ProblemException? first = null;
-        foreach (NodeAddress address in addresses)
+        foreach (NodeEndpoints address in addresses)
         {
             try
             {
@@ -395,7 +394,7 @@ internal sealed class JoinEndpoint(ClusterConfig clusterConfig, NodeAddresses ad
                 $"the node's disk id, which identifies its data folder, must be 16 hexadecimal digits, not \"{request.Disk}\""));
         }
 
-        _ = NodeAddress.TryRead(context.Request.Headers, addresses.Scheme, out NodeAddress? address);
+        _ = NodeEndpoints.TryRead(context.Request.Headers, addresses.Scheme, out NodeEndpoints? address);
         await changes.ReplaceDiskAsync(context.Request, new NodeId(request.Node, disk), address, context.RequestAborted);
         context.Response.StatusCode = StatusCodes.Status204NoContent;
     }

@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
@@ -11,7 +9,7 @@ using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Platform.Backups;
 
 namespace Wiber.Node.Api.Cluster;
 

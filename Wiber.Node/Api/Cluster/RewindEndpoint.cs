@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Text;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
@@ -9,7 +7,7 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Node.Api.Cluster;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Faults;
@@ -10,11 +9,11 @@ using Wiber.Node.Background;
 using Wiber.Node.Background.Archiving;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Health;
+using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
-using CommitLatency = Wiber.Node.Replica.CommitLatency;
 
 namespace Wiber.Node.Api.Cluster;
 
@@ -36,7 +35,7 @@ internal sealed class StatusEndpoint(
 
     private NodeStatus Describe()
     {
-        Node.Broker.LogHash applied = broker.Applied;
+        RollingHash applied = broker.Applied;
         long appliedIndex = (long)applied.Index.Value;
         ReplicaStatus status = loop.Status;
         PeerStatus[] peers = [.. status.Membership.Members.Where(each => each.Id != self).Select(peer => DescribePeer(peer, status))];
@@ -88,12 +87,12 @@ internal sealed class StatusEndpoint(
         };
     }
 
-    private Client.Api.CommitLatency? DescribeCommitLatency() => loop.CommitLatency.Recent is not { } recent ? null : new()
+    private CommitLatency? DescribeCommitLatency() => loop.CommitLatency.Recent is not { } recent ? null : new()
     {
         P50Ms = recent.Percentile(0.5).TotalMilliseconds,
         P99Ms = recent.Percentile(0.99).TotalMilliseconds,
         Count = recent.Count,
-        WindowMs = CommitLatency.WindowMs,
+        WindowMs = CommitLatencyMeter.WindowMs,
     };
 
     private PeerStatus DescribePeer(Member peer, ReplicaStatus status)

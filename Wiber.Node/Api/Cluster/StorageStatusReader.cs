@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Client.Backups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Background.Archiving;

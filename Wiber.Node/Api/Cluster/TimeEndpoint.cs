@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Clock;

@@ -3,10 +3,10 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
-using Wiber.Client.Security.Accounts;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
+using Wiber.Platform.Security.Accounts;
 
 namespace Wiber.Node.Api.Connections;
 
@@ -58,7 +58,7 @@ internal sealed class ClientConnection : IDisposable
     public EndPoint? RemoteEndPoint => _connection.RemoteEndPoint;
 
     /// <summary>The client as those see it who watch the node; null where nobody does.</summary>
-    public ConnectedClient? Client => _connection.Features.Get<ConnectedClient>();
+    public ClientRecord? Client => _connection.Features.Get<ClientRecord>();
 
     /// <summary>Why the client's account may not use the node, or null if it may.</summary>
     public AccountRejection? Rejection => _connection.Features.Get<AccountRejection>();

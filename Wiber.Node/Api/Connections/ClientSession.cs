@@ -1,5 +1,3 @@
-using Wiber.Client.Security;
-using Wiber.Client.Security.Accounts;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Faults;
@@ -13,6 +11,8 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Replica;
+using Wiber.Platform.Security;
+using Wiber.Platform.Security.Accounts;
 
 namespace Wiber.Node.Api.Connections;
 
@@ -214,6 +214,6 @@ internal abstract class ClientSession : IDisposable
 
 /// <summary>The services that every <see cref="ClientSession"/> uses.</summary>
 internal sealed record SessionServices(
-    MessageBroker Broker, AdmissionControl Admission, NodeLimits Limits, ReadGate Gate, VersionGate VersionGate, StallWatch Stall,
+    MessageBroker Broker, AdmissionControl Admission, NodeLimits Limits, ReadGate Gate, VersionGate VersionGate, ReplicaStallWatch Stall,
     Retirement Retirement, SynchronizedClock Clock, FatalErrors Fatal, FaultEffects Faults, CancellationToken Stopping,
     Authenticator? Tokens = null);

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
-using Wiber.Client.Measuring;
 using Wiber.Node.Api.Reading;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.Node.Api.Connections;
 

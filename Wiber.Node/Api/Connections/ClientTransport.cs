@@ -3,9 +3,9 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
-using Wiber.Client.Measuring;
-using Wiber.Client.Security.Accounts;
 using Wiber.Node.Api.Limits;
+using Wiber.Platform.Measuring;
+using Wiber.Platform.Security.Accounts;
 
 namespace Wiber.Node.Api.Connections;
 

@@ -1,26 +1,26 @@
 using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
-using Wiber.Client.Security;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Api.Connections;
 
 /// <summary>Who is connected to this node, by whatever protocol: one row a connection, for people who look after the cluster.</summary>
 internal sealed class ConnectedClients
 {
-    private readonly ConcurrentDictionary<ConnectedClient, byte> _open = new();
+    private readonly ConcurrentDictionary<ClientRecord, byte> _open = new();
     private readonly Lock _gate = new();
     private readonly Dictionary<string, int> _counts = [];
     private long _nextSweepMs;
 
     /// <summary>Those that are connected now, who came last at the end.</summary>
-    public ConnectedClient[] ToArray() => [.. _open.Keys.OrderBy(client => client.Since)];
+    public ClientRecord[] ToArray() => [.. _open.Keys.OrderBy(client => client.Since)];
 
     /// <summary>Keeps the connections of a port for as long as they are open.</summary>
     /// <param name="protocol">What is spoken there.</param>
     public Func<ConnectionDelegate, ConnectionDelegate> Keep(string protocol) => next => async connection =>
     {
-        var client = new ConnectedClient(protocol, connection.RemoteEndPoint, DateTimeOffset.UtcNow)
+        var client = new ClientRecord(protocol, connection.RemoteEndPoint, DateTimeOffset.UtcNow)
         {
             Connection = connection,
             Reserved = connection.Features.Get<ReservedConnection>(),
@@ -41,7 +41,7 @@ internal sealed class ConnectedClients
     /// <summary>Notes what a request by HTTP says of its client.</summary>
     public static RequestDelegate NoteRequest(RequestDelegate next) => context =>
     {
-        if (context.Features.Get<ConnectedClient>() is { } client)
+        if (context.Features.Get<ClientRecord>() is { } client)
         {
             client.Endpoint = context.GetEndpoint();
             client.Name = context.Request.Headers.UserAgent;
@@ -68,7 +68,7 @@ internal sealed class ConnectedClients
     }
 
     /// <summary>Moves a connection to an owner, unless that has the maximum. A proxy uses one connection for many tokens.</summary>
-    public bool TryCharge(ConnectedClient client, string owner, long max)
+    public bool TryCharge(ClientRecord client, string owner, long max)
     {
         lock (_gate)
         {
@@ -97,16 +97,16 @@ internal sealed class ConnectedClients
         }
     }
 
-    public void Close(Func<ConnectedClient, bool> isSelected)
+    public void Close(Func<ClientRecord, bool> isSelected)
     {
-        foreach (ConnectedClient client in _open.Keys.Where(isSelected))
+        foreach (ClientRecord client in _open.Keys.Where(isSelected))
         {
             Discharge(client);
             client.Connection.Abort();
         }
     }
 
-    private void Discharge(ConnectedClient client)
+    private void Discharge(ClientRecord client)
     {
         lock (_gate)
         {
@@ -124,7 +124,7 @@ internal sealed class ConnectedClients
 /// <param name="protocol">What it speaks.</param>
 /// <param name="address">Where it is; null if the system does not say.</param>
 /// <param name="since">When it connected.</param>
-internal sealed class ConnectedClient(string protocol, EndPoint? address, DateTimeOffset since)
+internal sealed class ClientRecord(string protocol, EndPoint? address, DateTimeOffset since)
 {
     private const int NameCharsMax = 256;
 

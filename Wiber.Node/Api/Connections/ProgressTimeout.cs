@@ -1,4 +1,4 @@
-using Wiber.Client.Transport;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Api.Connections;
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Limits;
@@ -8,11 +7,10 @@ using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Background.Writes;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
-using Problem = Wiber.Node.Api.Problems.Problem;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Connections;
 
@@ -72,7 +70,7 @@ internal sealed class RelayPublisher(
     private async Task<bool> StoreAsync(Caller caller, string name, OutgoingMessage message)
     {
         gate.RequireState();
-        TopicDescription topic = await topics.FindAsync(name, caller);
+        TopicMetadata topic = await topics.FindAsync(name, caller);
         WriteResult result = await publisher.WriteAsync(caller, WritePolicy.Default, topic, message.ToContent());
         PublishProblems.RequireStored(leadership, result);
         return result.Describe(default).IsDuplicate;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Wiber.Client.Measuring;
-using Wiber.Client.Transport;
+using Wiber.Platform.Measuring;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Api.Connections;
 

@@ -5,6 +5,7 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Protocol.Faults;
 
 namespace Wiber.Node.Api.Faults;
 

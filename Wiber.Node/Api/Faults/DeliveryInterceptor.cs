@@ -1,5 +1,6 @@
 using Wiber.Client.Faults;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Protocol.Faults;
 
 namespace Wiber.Node.Api.Faults;
 

@@ -5,6 +5,7 @@ using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Faults;
 
 namespace Wiber.Node.Api.Faults;
 

@@ -7,6 +7,7 @@ using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Faults;
 
 namespace Wiber.Node.Api.Faults;
 

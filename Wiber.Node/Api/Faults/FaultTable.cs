@@ -1,6 +1,7 @@
 using Wiber.Client.Faults;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Faults;
 
 namespace Wiber.Node.Api.Faults;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using Wiber.Client.Api;
 using Wiber.Client.Faults;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
@@ -10,7 +9,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Protocol.Faults;
 
 namespace Wiber.Node.Api.Faults;
 

@@ -1,7 +1,5 @@
 using System.Globalization;
 using Wiber.Client.Configuration;
-using Wiber.Client.Messages;
-using Wiber.Client.Transport;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.Bootstrap;
@@ -9,6 +7,8 @@ using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Api.Forwarding;
 

@@ -3,10 +3,10 @@ using System.Net;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
-using Wiber.Client.Transport;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Api.Forwarding;
 
@@ -124,7 +124,7 @@ internal sealed class LeaderExchange : IDisposable
                 return body;
             }
 
-            var problem = JsonSerializer.Deserialize(body, Client.Api.WiberJsonContext.Default.Problem);
+            var problem = JsonSerializer.Deserialize(body, WiberJsonContext.Default.ProblemDocument);
             throw new ProblemException(problem is { Code: { } code, Detail: { } detail } ? new((int)response.StatusCode, code, detail) : OutcomeUnknown(target));
         }
         catch (Exception exception) when (exception is HttpRequestException or IOException or OperationCanceledException or JsonException)
@@ -139,7 +139,7 @@ internal sealed class LeaderExchange : IDisposable
     public void Dispose() => _http.Dispose();
 
     /// <summary>Whether a request changes nothing, whoever gets it.</summary>
-    public static bool IsRead(HttpRequest request) => IsGetOrHead(request) || request.Path == Client.Api.WaitRequest.Path;
+    public static bool IsRead(HttpRequest request) => IsGetOrHead(request) || request.Path == WaitRequest.Path;
 
     /// <summary>Leadership moved, and what was read of the request's body is gone.</summary>
     public static Problem LeaderChanged =>

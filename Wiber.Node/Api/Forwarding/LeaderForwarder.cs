@@ -1,6 +1,4 @@
 using Wiber.Client.Configuration;
-using Wiber.Client.Security.Accounts;
-using Wiber.Client.Transport;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
@@ -8,7 +6,8 @@ using Wiber.Node.Api.Security;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
-using WiberHeaders = Wiber.Client.Api.WiberHeaders;
+using Wiber.Platform.Security.Accounts;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Api.Forwarding;
 
@@ -69,7 +68,7 @@ internal sealed class LeaderForwarder(
         self, loop, limits, addresses, network, cluster, _exchange, stopping);
 
     /// <summary>Creates a reporter that shares this forwarder's connections.</summary>
-    public ProgressReporter CreateProgressReporter() => new(self, loop, applier, leadership, _exchange);
+    public LeaderProgressReporter CreateProgressReporter() => new(self, loop, applier, leadership, _exchange);
 
     public void Dispose()
     {

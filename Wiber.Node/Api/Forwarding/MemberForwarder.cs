@@ -1,5 +1,3 @@
-using Wiber.Client.Measuring;
-using Wiber.Client.Transport;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Limits;
@@ -7,6 +5,8 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Platform.Measuring;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Api.Forwarding;
 
@@ -49,7 +49,7 @@ internal sealed class MemberForwarder(
         if (!network.IsConnected(member.Id))
         {
             // Only this node can tell the client whether the member is down or silent.
-            NodeCheck check = await exchange.Value.Checks.RunAsync(address).WaitAsync(context.RequestAborted);
+            NodeCheckResult check = await exchange.Value.Checks.RunAsync(address).WaitAsync(context.RequestAborted);
             if (!check.HasResponded)
             {
                 await RejectAsync(context, failure, check.IsDown);

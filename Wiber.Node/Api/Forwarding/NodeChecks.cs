@@ -1,17 +1,16 @@
 using System.Net.Sockets;
-using Wiber.Client.Transport;
-using WiberHeaders = Wiber.Client.Api.WiberHeaders;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Api.Forwarding;
 
 /// <summary>Sends health checks to the client ports of other nodes. Callers share a check that is in flight.</summary>
 internal sealed class NodeChecks(string self, HttpMessageInvoker http, TimeSpan timeout)
 {
-    private readonly Dictionary<Uri, Task<NodeCheck>> _inFlight = [];
+    private readonly Dictionary<Uri, Task<NodeCheckResult>> _inFlight = [];
 
     public TimeSpan Timeout => timeout;
 
-    public Task<NodeCheck> RunAsync(Uri node)
+    public Task<NodeCheckResult> RunAsync(Uri node)
     {
         lock (_inFlight)
         {
@@ -19,7 +18,7 @@ internal sealed class NodeChecks(string self, HttpMessageInvoker http, TimeSpan 
         }
     }
 
-    private async Task<NodeCheck> SendAsync(Uri node)
+    private async Task<NodeCheckResult> SendAsync(Uri node)
     {
         using var expiry = new CancellationTokenSource(timeout);
         using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(node, "/healthz"));
@@ -29,12 +28,12 @@ internal sealed class NodeChecks(string self, HttpMessageInvoker http, TimeSpan 
         {
             using HttpResponseMessage response = await http.SendAsync(request, expiry.Token);
             response.Headers.TryGetValues(WiberHeaders.Progress, out IEnumerable<string>? progress);
-            return new NodeCheck(HasResponded: true, IsDown: false, progress?.First());
+            return new NodeCheckResult(HasResponded: true, IsDown: false, progress?.First());
         }
         catch (Exception error) when (error is HttpRequestException or IOException or OperationCanceledException)
         {
             bool isDown = error.GetBaseException() is OtherClusterException or SocketException { SocketErrorCode: SocketError.ConnectionRefused };
-            return new NodeCheck(HasResponded: false, isDown, Progress: null);
+            return new NodeCheckResult(HasResponded: false, isDown, Progress: null);
         }
         finally
         {
@@ -47,4 +46,4 @@ internal sealed class NodeChecks(string self, HttpMessageInvoker http, TimeSpan 
 }
 
 /// <summary>The result of a health check.</summary>
-internal readonly record struct NodeCheck(bool HasResponded, bool IsDown, string? Progress);
+internal readonly record struct NodeCheckResult(bool HasResponded, bool IsDown, string? Progress);

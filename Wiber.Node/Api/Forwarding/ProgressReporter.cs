@@ -1,9 +1,8 @@
 using Microsoft.AspNetCore.Connections.Features;
-using Wiber.Client.Transport;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
-using WiberHeaders = Wiber.Client.Api.WiberHeaders;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Api.Forwarding;
 
@@ -11,7 +10,7 @@ namespace Wiber.Node.Api.Forwarding;
 /// Adds <see cref="WiberHeaders.Progress"/> to the health checks that ask for it. A follower reports for its leader, which holds the
 /// writes that it forwards.
 /// </summary>
-internal sealed class ProgressReporter(
+internal sealed class LeaderProgressReporter(
     NodeId self, ReplicaLoop loop, Applier applier, Leadership leadership, Lazy<LeaderExchange> exchange)
 {
     /// <summary>A smaller body arrives within a client's timeout on any usable link.</summary>
@@ -81,7 +80,7 @@ internal sealed class ProgressReporter(
 
     private async Task AskLeaderAsync(Uri address)
     {
-        NodeCheck check = await exchange.Value.Checks.RunAsync(address);
+        NodeCheckResult check = await exchange.Value.Checks.RunAsync(address);
         _leaderReport = new LeaderReport(Environment.TickCount64, check.Progress);
     }
 

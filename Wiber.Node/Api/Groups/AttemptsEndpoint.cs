@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Json;
@@ -12,7 +10,6 @@ using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
-using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Groups;
 
@@ -88,7 +85,7 @@ internal sealed class AttemptsEndpoint(
 
     private TopicPartition FindPartition(GroupAttempt wanted)
     {
-        Broker.Model.TopicDescription? topic = broker.FindTopic(wanted.Topic);
+        TopicMetadata? topic = broker.FindTopic(wanted.Topic);
         if (topic is null || (wanted.TopicNumber is { } number && number != topic.Number))
         {
             throw new ProblemException(Problem.UnknownTopic(wanted.Topic));

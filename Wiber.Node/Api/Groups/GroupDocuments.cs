@@ -1,10 +1,7 @@
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.StateMachine;
-using GroupDescription = Wiber.Client.Api.Groups.GroupDescription;
-using GroupSummary = Wiber.Client.Api.Groups.GroupSummary;
 
 namespace Wiber.Node.Api.Groups;
 
@@ -32,7 +29,7 @@ internal static class GroupDocuments
         ],
         Partitions =
         [
-            .. assignment.Partitions.Select(each => new Wiber.Client.Api.Groups.AssignedPartition
+            .. assignment.Partitions.Select(each => new AssignedPartition
             {
                 Topic = each.Topic,
                 TopicNumber = each.Partition.Topic,
@@ -45,7 +42,7 @@ internal static class GroupDocuments
         ],
     };
 
-    public static GroupSummary Of(Node.Broker.Groups.GroupSummary group) => new()
+    public static GroupSummary Of(GroupListing group) => new()
     {
         Group = group.Name,
         Kind = TextOf(group.Kind),
@@ -57,7 +54,7 @@ internal static class GroupDocuments
         Paused = group.IsPaused,
     };
 
-    public static GroupDescription Of(Node.Broker.Groups.GroupDescription group, QueuePolicy? policy) => new()
+    public static GroupDescription Of(GroupMetadata group, QueuePolicy? policy) => new()
     {
         Group = group.Name,
         Kind = TextOf(group.Kind),
@@ -112,7 +109,7 @@ internal static class GroupDocuments
     };
 
     /// <summary>Removes the topics that the caller may not see: tokens with different topics can share a group.</summary>
-    public static Node.Broker.Groups.GroupDescription VisibleTo(Caller caller, Node.Broker.Groups.GroupDescription group)
+    public static GroupMetadata VisibleTo(Caller caller, GroupMetadata group)
     {
         bool IsVisible(string topic) => caller.May(ClientAction.DescribeTopic, topic);
 

@@ -1,6 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Json;
@@ -15,7 +12,7 @@ using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Groups;
 

@@ -1,11 +1,9 @@
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
-using Remedies = Wiber.Client.Api.Remedies;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Groups;
 

@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Jobs.Delayed;
@@ -14,9 +12,6 @@ using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
-using PartitionDescription = Wiber.Node.Broker.Model.PartitionDescription;
-using Problem = Wiber.Node.Api.Problems.Problem;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Groups;
 
@@ -146,7 +141,7 @@ internal sealed class GroupsEndpoint(
 
         // Earliest and latest are those of everything that was acknowledged before.
         await gate.PassAsync(context, ReadGate.Linearizable);
-        TopicDescription topic = broker.FindTopic(wanted.Topic)
+        TopicMetadata topic = broker.FindTopic(wanted.Topic)
             ?? throw new ProblemException(Problem.UnknownTopic(wanted.Topic));
         if (wanted.Partition >= topic.Partitions.Count || wanted.Partition < 0)
         {
@@ -228,7 +223,7 @@ internal sealed class GroupsEndpoint(
     private static RefusedOffset Refuse(string topic, int partition, GroupStatus status) =>
         new() { Topic = topic, Partition = partition, Code = GroupProblems.CodeOf(status) };
 
-    private static string DescribeEnd(TopicDescription topic, int partition, PartitionOffset[] offsets)
+    private static string DescribeEnd(TopicMetadata topic, int partition, PartitionOffset[] offsets)
     {
         long end = topic.Partitions.First(each => each.Partition == partition).EndOffset;
         long offset = offsets.First(each => each.Partition.Partition == partition).Offset;
@@ -242,7 +237,7 @@ internal sealed class GroupsEndpoint(
         return broker.AddStart(group, commit, wanted.StartOffset);
     }
 
-    private long FindOffset(GroupReset wanted, string topic, PartitionDescription partition)
+    private long FindOffset(GroupReset wanted, string topic, PartitionMetadata partition)
     {
         int given = (wanted.To is null ? 0 : 1) + (wanted.Offset is null ? 0 : 1) + (wanted.Time is null ? 0 : 1);
         if (given != 1)
@@ -271,8 +266,8 @@ internal sealed class GroupsEndpoint(
     private Task WriteAsync(HttpContext context, string group, bool mayBeDeleted = false)
     {
         // Resuming a group without members and offsets deletes it.
-        Node.Broker.Groups.GroupDescription found = broker.Groups.DescribeGroup(group)
-            ?? (mayBeDeleted ? new Node.Broker.Groups.GroupDescription(group, GroupPhase.Empty, 0, [], []) : null)
+        GroupMetadata found = broker.Groups.DescribeGroup(group)
+            ?? (mayBeDeleted ? new GroupMetadata(group, GroupPhase.Empty, 0, [], []) : null)
             ?? throw new ProblemException(GroupProblems.Of(GroupStatus.UnknownGroup, group));
         found = GroupDocuments.VisibleTo(Caller.Of(context.Request), found);
         var document = delayed.AddToCounts(GroupDocuments.Of(found, QueueDocuments.FindPolicy(broker, group)));

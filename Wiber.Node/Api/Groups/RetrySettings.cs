@@ -1,7 +1,6 @@
-using Wiber.Client.Api;
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker.Model;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Groups;
 

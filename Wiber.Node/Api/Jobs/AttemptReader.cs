@@ -1,14 +1,12 @@
 using System.Text;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Kafka;
 using Wiber.Client.Messages;
-using Wiber.Client.Mirroring;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Jobs;
 
@@ -103,7 +101,7 @@ internal sealed class AttemptReader(MessageBroker broker, Caller caller, string 
     /// </summary>
     private Record? ReadCurrent(string topic, byte[] key)
     {
-        var filter = new MessageFilter { Key = key, Current = true };
+        var filter = new ReadFilter { Key = key, Current = true };
         if (broker.FindConfig(topic)?.Compaction is null)
         {
             return null;

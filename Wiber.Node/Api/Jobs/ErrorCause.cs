@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
-using Wiber.Client.Api.Groups;
 
 namespace Wiber.Node.Api.Jobs;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
@@ -190,7 +189,7 @@ internal sealed class JobLister(MessageBroker broker, JobReader reader, Caller c
         {
             Topic = topic,
             Partition = partition,
-            Filter = new MessageFilter { Key = query.Key, Id = query.Id },
+            Filter = new ReadFilter { Key = query.Key, Id = query.Id },
             MessagesMax = JobReader.ReadCount,
             BytesMax = ReadBytesMax,
         };

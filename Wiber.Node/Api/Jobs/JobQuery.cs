@@ -1,6 +1,4 @@
 using System.Text;
-using Wiber.Client;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Broker;
@@ -8,6 +7,7 @@ using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Jobs;
 
@@ -201,7 +201,7 @@ internal sealed class JobSearch(MessageBroker broker, Caller caller, string text
                 {
                     Topic = topic + JobOutput.TopicSuffix,
                     Partition = 0,
-                    Filter = new MessageFilter { IsVisible = Matches, Current = true },
+                    Filter = new ReadFilter { IsVisible = Matches, Current = true },
                     MessagesMax = Math.Min(limit - _found.Count, JobReader.ReadCount),
                     BytesMax = ReadBytesMax,
                 };
@@ -253,7 +253,7 @@ internal sealed class JobSearch(MessageBroker broker, Caller caller, string text
         {
             Topic = topic,
             Partition = partition,
-            Filter = new MessageFilter { IsVisible = Matches },
+            Filter = new ReadFilter { IsVisible = Matches },
             MessagesMax = Math.Min(limit - _found.Count, JobReader.ReadCount),
             BytesMax = ReadBytesMax,
         };

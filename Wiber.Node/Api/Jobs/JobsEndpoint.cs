@@ -1,6 +1,3 @@
-using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Jobs.Delayed;
@@ -14,7 +11,6 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
-using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Jobs;
 
@@ -61,8 +57,8 @@ internal sealed class JobsEndpoint(
     private async Task HandleAsync(
         HttpContext context, bool cancels, Func<string, FoundJob[], Task<JobSpan[]>>? change, JobStatusQuery? query = null)
     {
-        JobSelection wanted = await SmallBody.ReadAsync(
-            context.Request, RequestJsonContext.Default.JobSelection, GroupProblems.Invalid, SmallBody.LargeBytesMax);
+        JobSelectionRequest wanted = await SmallBody.ReadAsync(
+            context.Request, RequestJsonContext.Default.JobSelectionRequest, GroupProblems.Invalid, SmallBody.LargeBytesMax);
         GroupProblems.RequireRange(JobRequest.Count(wanted.Jobs, "jobs"), "the number of jobs", 0, JobPage.JobsMax);
         if (change is not null)
         {

@@ -11,7 +11,7 @@ namespace Wiber.Node.Api.Jobs;
 internal sealed class QueueResolver(MessageBroker broker, ReadGate gate, DelayedWork delayed)
 {
     /// <summary>Returns the topic if a job can be written without a wait, or else null. A job may have the id of a delayed message.</summary>
-    public TopicDescription? TryFindTopic(in Caller caller, string queue)
+    public TopicMetadata? TryFindTopic(in Caller caller, string queue)
     {
         if (!gate.IsTermConfirmed || broker.Jobs.FindPolicy(queue)?.Topic is not { } topic)
         {

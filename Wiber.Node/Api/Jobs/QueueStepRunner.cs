@@ -1,4 +1,3 @@
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
@@ -36,7 +35,7 @@ internal sealed class QueueStepRunner(
     }
 
     /// <summary>Throttling is transient.</summary>
-    private static bool IsRejection(Problems.Problem problem) =>
+    private static bool IsRejection(Problem problem) =>
         problem.Status is (>= StatusCodes.Status400BadRequest and < StatusCodes.Status500InternalServerError)
             or StatusCodes.Status507InsufficientStorage
         && problem.Code != WiberErrorCodes.Overloaded;

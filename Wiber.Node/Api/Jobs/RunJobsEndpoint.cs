@@ -1,7 +1,4 @@
 using System.Globalization;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Limits;
@@ -12,6 +9,7 @@ using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Jobs;
 

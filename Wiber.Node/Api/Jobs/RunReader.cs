@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Problems;
@@ -175,7 +174,7 @@ internal sealed class RunReader(MessageBroker broker, ClockSynchronizer clocks, 
         var read = new TopicRead
         {
             Topic = topic,
-            Filter = new MessageFilter { Id = Encoding.UTF8.GetBytes(id) },
+            Filter = new ReadFilter { Id = Encoding.UTF8.GetBytes(id) },
             MessagesMax = 1,
             BytesMax = 1,
         };

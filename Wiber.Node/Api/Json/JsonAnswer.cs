@@ -3,9 +3,9 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.Extensions.ObjectPool;
-using Wiber.Client.Messages;
-using Wiber.Client.Text;
 using Wiber.Node.Api.Problems;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Node.Api.Json;
 
@@ -77,7 +77,7 @@ internal static class JsonText
     private const double UsPerMs = 1_000;
 
     /// <summary>Microseconds since 1970 as RFC 3339 in UTC.</summary>
-    public static string Time(long timestampUs) => Client.Api.TimestampConverter.ToText(ToDate(timestampUs));
+    public static string Time(long timestampUs) => TimestampConverter.ToText(ToDate(timestampUs));
 
     public static DateTimeOffset ToDate(long timestampUs) => DateTimeOffset.UnixEpoch.AddTicks(timestampUs * TimeSpan.TicksPerMicrosecond);
 
@@ -123,7 +123,7 @@ internal static class JsonText
     /// <summary>An RFC 3339 time as microseconds since 1970.</summary>
     public static bool TryParseTime(string text, out long timestampUs)
     {
-        bool isTime = Instant.TryParse(text, out DateTimeOffset time);
+        bool isTime = InstantText.TryParse(text, out DateTimeOffset time);
         timestampUs = isTime ? (time.UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond : 0;
         return isTime;
     }
@@ -153,7 +153,7 @@ internal static class SmallBody
         ReadOnlySequence<byte> body = await ReadToEndAsync(request, bytesMax);
         try
         {
-            return Client.Api.JsonBody.Parse(body, type, detail => new ProblemException(refuse(detail)));
+            return JsonBody.Parse(body, type, detail => new ProblemException(refuse(detail)));
         }
         finally
         {

@@ -1,9 +1,9 @@
 using System.IO.Compression;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http.Features;
-using Wiber.Client.Transport;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Api.Json;
 

@@ -1,6 +1,4 @@
 using System.Text.Json.Serialization;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Schedules;
 
 namespace Wiber.Node.Api.Json;
@@ -16,7 +14,7 @@ namespace Wiber.Node.Api.Json;
 [JsonSerializable(typeof(GroupHeartbeat))]
 [JsonSerializable(typeof(GroupJoin))]
 [JsonSerializable(typeof(GroupReset))]
-[JsonSerializable(typeof(JobSelection))]
+[JsonSerializable(typeof(JobSelectionRequest))]
 [JsonSerializable(typeof(LeaderMove))]
 [JsonSerializable(typeof(LeaseRequest))]
 [JsonSerializable(typeof(NewNode))]

@@ -8,13 +8,12 @@ using Wiber.Node.Background;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
-using Result = Wiber.Node.Api.Kafka.Protocol.DescribeConfigsResponse.DescribeConfigsResult;
-using Setting = Wiber.Node.Api.Kafka.Protocol.DescribeConfigsResponse.DescribeConfigsResourceResult;
+using static Wiber.Node.Api.Kafka.Protocol.DescribeConfigsResponse;
 
 namespace Wiber.Node.Api.Kafka;
 
 /// <summary>Shows and changes settings of topics, and shows those of nodes, under the names that they have in Kafka.</summary>
-internal sealed class ConfigsAnswer(
+internal sealed class ConfigsHandler(
     ClusterConfig clusterConfig, LiveSettings liveSettings, MessageBroker broker, ReplicaLoop loop, KafkaCluster cluster,
     TopicChanges topics)
 {
@@ -111,15 +110,15 @@ internal sealed class ConfigsAnswer(
         }
     }
 
-    private Result Describe(
+    private DescribeConfigsResult Describe(
         DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request, bool isCurrent, KafkaCall call)
     {
-        var result = new Result
+        var result = new DescribeConfigsResult
         {
             ResourceType = resource.ResourceType, ResourceName = resource.ResourceName, ErrorMessage = null,
         };
         TopicConfig? topic = resource.ResourceType == OfTopic ? broker.FindConfig(resource.ResourceName) : null;
-        IEnumerable<Setting> settings = [];
+        IEnumerable<DescribeConfigsResourceResult> settings = [];
         if (resource.ResourceType == OfTopic && !call.May(ClientAction.DescribeSettings, resource.ResourceName))
         {
             result.ErrorCode = (short)KafkaError.TopicAuthorizationFailed;
@@ -145,7 +144,7 @@ internal sealed class ConfigsAnswer(
 
         result.Configs =
             [.. settings.Where(each => resource.ConfigurationKeys is not { Count: > 0 } keys || keys.Contains(each.Name))];
-        foreach (Setting setting in request.IncludeSynonyms ? result.Configs : [])
+        foreach (DescribeConfigsResourceResult setting in request.IncludeSynonyms ? result.Configs : [])
         {
             setting.Synonyms = [new() { Name = setting.Name, Value = setting.Value, Source = setting.ConfigSource }];
         }
@@ -158,12 +157,12 @@ internal sealed class ConfigsAnswer(
     private bool IsNode(string name) =>
         name.Length == 0 || cluster.Nodes.Any(each => each.NodeId.ToString(CultureInfo.InvariantCulture) == name);
 
-    private IEnumerable<Setting> OfATopic(TopicConfig config) =>
+    private IEnumerable<DescribeConfigsResourceResult> OfATopic(TopicConfig config) =>
         from setting in TopicSetting.All
         let found = _edit.Read(setting, config)
         select Make(setting.Name, found.Value, setting.Type, found.IsSet ? SetForTopic : ByDefault, isReadOnly: false);
 
-    private IEnumerable<Setting> OfANode()
+    private IEnumerable<DescribeConfigsResourceResult> OfANode()
     {
         string members = loop.Status.Membership.Members.Count.ToString(CultureInfo.InvariantCulture);
         TopicOptions made = liveSettings.Topics;
@@ -186,7 +185,7 @@ internal sealed class ConfigsAnswer(
         return all.Select(each => Make(each.Name, each.Value, each.Type, SetInFile, isReadOnly: true));
     }
 
-    private static Setting Make(string name, string value, SettingType type, sbyte source, bool isReadOnly) => new()
+    private static DescribeConfigsResourceResult Make(string name, string value, SettingType type, sbyte source, bool isReadOnly) => new()
     {
         Name = name, Value = value, ConfigType = (sbyte)type, ConfigSource = source, ReadOnly = isReadOnly,
     };

@@ -1,5 +1,4 @@
 using Wiber.Client.Messages;
-using Wiber.Client.Mirroring;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Kafka.Protocol;
@@ -10,7 +9,8 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage.Archive;
-using PartitionAnswer = Wiber.Node.Api.Kafka.Protocol.FetchResponse.PartitionData;
+using Wiber.Protocol.Messages;
+using static Wiber.Node.Api.Kafka.Protocol.FetchResponse;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -18,7 +18,7 @@ namespace Wiber.Node.Api.Kafka;
 /// Returns messages to Kafka consumers, and waits if there are none. Only the first batch of a response may exceed the consumer's
 /// byte limits, so that the consumer always makes progress.
 /// </summary>
-internal sealed class FetchAnswer(MessageBroker broker, ReplicaLoop loop, NodeLimits limits, KafkaCluster cluster, DeliveryInterceptor faults)
+internal sealed class FetchHandler(MessageBroker broker, ReplicaLoop loop, NodeLimits limits, KafkaCluster cluster, DeliveryInterceptor faults)
 {
     /// <summary>A consumer may ask for all there is; it gets so much at a time.</summary>
     private const int BytesMax = 16 * 1024 * 1024;
@@ -101,7 +101,7 @@ internal sealed class FetchAnswer(MessageBroker broker, ReplicaLoop loop, NodeLi
             string? name = pass.Call.Version < 13 ? asked.Topic : cluster.FindTopic(asked.TopicId);
             KafkaError denied = name is null ? unknownId
                 : pass.Call.Admit(name == TopicName.MirrorCheckpoints ? ClientAction.ReadFiltered : ClientAction.ReadTopic, name);
-            var partitions = new List<PartitionAnswer>();
+            var partitions = new List<PartitionData>();
             foreach (FetchRequest.FetchPartition partition in asked.Partitions)
             {
                 partitions.Add(denied == KafkaError.None ? await ReadAsync(pass, name!, partition) : Refuse(partition.Partition, denied));
@@ -114,13 +114,13 @@ internal sealed class FetchAnswer(MessageBroker broker, ReplicaLoop loop, NodeLi
         pass.HasErrors = topics.Exists(topic => topic.Partitions.Any(each => each.ErrorCode != (short)KafkaError.None));
     }
 
-    private async ValueTask<PartitionAnswer> ReadAsync(FetchPass pass, string topic, FetchRequest.FetchPartition asked)
+    private async ValueTask<PartitionData> ReadAsync(FetchPass pass, string topic, FetchRequest.FetchPartition asked)
     {
         (KafkaError error, PartitionBounds bounds) =
             await FindAsync(topic, asked.Partition, asked.CurrentLeaderEpoch, asked.FetchOffset, pass);
         if (error != KafkaError.None)
         {
-            PartitionAnswer refusal = Refuse(asked.Partition, error);
+            PartitionData refusal = Refuse(asked.Partition, error);
             refusal.CurrentLeader = new() { LeaderId = pass.Leader.NodeId, LeaderEpoch = pass.Leader.Epoch };
             return refusal;
         }
@@ -163,7 +163,7 @@ internal sealed class FetchAnswer(MessageBroker broker, ReplicaLoop loop, NodeLi
         bool hasLogTimestamps = broker.FindConfig(topic)?.Kafka.IsLogAppendTime ?? false;
 
         // A fetch does not name its group, so all Kafka clients get the retries of a group that has moved to Kafka clients.
-        MessageFilter.Condition isHidden = (in message) =>
+        ReadFilter.Condition isHidden = (in message) =>
             SentBackMark.FindAddressee(message, topic) is { } group && !broker.Groups.IsOfKafka(group);
         foreach (StoredBatch batch in read.Batches)
         {
@@ -293,7 +293,7 @@ internal sealed class FetchAnswer(MessageBroker broker, ReplicaLoop loop, NodeLi
         return !waiting.IsCancellationRequested;
     }
 
-    private static PartitionAnswer Refuse(int partition, KafkaError error) => new()
+    private static PartitionData Refuse(int partition, KafkaError error) => new()
     {
         PartitionIndex = partition, ErrorCode = (short)error, HighWatermark = -1, Records = ReadOnlyMemory<byte>.Empty,
     };

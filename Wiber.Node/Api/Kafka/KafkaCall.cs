@@ -1,8 +1,8 @@
-using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Sasl;
 using Wiber.Node.Api.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Kafka;
 

@@ -1,16 +1,16 @@
 using System.Net;
 using System.Net.Sockets;
 using Wiber.Client.Configuration;
-using Wiber.Client.Transport;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Api.Kafka;
 
 /// <summary>
-/// Sends the Kafka clients of a stalled node (<see cref="StallWatch"/>) to the other nodes. No error code makes a Kafka client change
+/// Sends the Kafka clients of a stalled node (<see cref="ReplicaStallWatch"/>) to the other nodes. No error code makes a Kafka client change
 /// its broker, so there are two mechanisms. Newer clients request metadata from any broker that they are connected to, and have their
 /// connections closed. Older ones, such as kafkajs, keep reconnecting to the leader and coordinator that they know; they stay connected
 /// and get a referral, which is metadata without this node.
@@ -20,7 +20,7 @@ namespace Wiber.Node.Api.Kafka;
 /// some, such as kcat, exit when all brokers are down.
 /// </remarks>
 internal sealed class KafkaEviction(
-    NodeId self, ReplicaLoop loop, Leadership leadership, NodeAddresses nodeAddresses, PeerNetwork network, StallWatch stall)
+    NodeId self, ReplicaLoop loop, Leadership leadership, NodeAddresses nodeAddresses, PeerNetwork network, ReplicaStallWatch stall)
 {
     private const int CheckIntervalMs = 1_000;
     private const int ResolveTimeoutMs = 1_500;

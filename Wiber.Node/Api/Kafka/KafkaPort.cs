@@ -15,7 +15,7 @@ namespace Wiber.Node.Api.Kafka;
 /// <summary>What a node answers on its Kafka port, with the versions that clients are told.</summary>
 internal sealed class KafkaPort : IAsyncDisposable
 {
-    private readonly MetadataAnswer _metadata;
+    private readonly MetadataHandler _metadata;
     private readonly GroupCoordinator _coordinator;
     private readonly AdminForwarder _forwarder;
 
@@ -30,27 +30,27 @@ internal sealed class KafkaPort : IAsyncDisposable
         Forwarded = services.Create<ForwardedAdminEndpoint>(router);
         var eviction = services.Create<KafkaEviction>();
         var cluster = services.Create<KafkaCluster>(eviction);
-        _metadata = services.Create<MetadataAnswer>(cluster);
-        router.Add(VersionsAnswer.Of(router));
+        _metadata = services.Create<MetadataHandler>(cluster);
+        router.Add(VersionsHandler.Of(router));
         SaslLogin.AddTo(router);
         services.Create<ScramCredentialsHandler>(sessions.Tokens is not null).AddTo(router);
         services.Create<AclHandler>(cluster).AddTo(router);
 
         // Version 12 and below have topics by their names. Where ids would only add work, the versions end there.
         router.Add<MetadataRequest, MetadataResponse>((0, 12), ClientAction.DescribeCluster, _metadata.AnswerAsync);
-        router.Add(services.Create<ProduceAnswer>(cluster).Api);
-        router.Add<FetchRequest, FetchResponse>((4, 16), ClientAction.ReadTopic, services.Create<FetchAnswer>(cluster).AnswerAsync);
-        var offsets = services.Create<OffsetsAnswer>(cluster);
+        router.Add(services.Create<ProduceHandler>(cluster).Api);
+        router.Add<FetchRequest, FetchResponse>((4, 16), ClientAction.ReadTopic, services.Create<FetchHandler>(cluster).AnswerAsync);
+        var offsets = services.Create<OffsetsHandler>(cluster);
         router.Add<ListOffsetsRequest, ListOffsetsResponse>((1, 7), ClientAction.DescribeTopic, offsets.AnswerAsync);
-        var configs = services.Create<ConfigsAnswer>(cluster);
+        var configs = services.Create<ConfigsHandler>(cluster);
         AddTools(router, offsets, configs);
         router.Add<DescribeLogDirsRequest, DescribeLogDirsResponse>(
             (1, 4), ClientAction.DescribeCluster, services.Create<LogDirsHandler>().DescribeAsync);
-        AddTopics(router, services.Create<TopicsAnswer>(cluster));
-        AddMembership(router, new MembershipAnswer(_coordinator, config.Limits));
-        var groupOffsets = services.Create<GroupOffsetsAnswer>(_coordinator);
+        AddTopics(router, services.Create<TopicsHandler>(cluster));
+        AddMembership(router, new MembershipHandler(_coordinator, config.Limits));
+        var groupOffsets = services.Create<GroupOffsetsHandler>(_coordinator);
         LogProposer proposer = services.GetRequiredService<LogProposer>();
-        AddGroups(router, groupOffsets, new GroupsAnswer(broker.Groups, _coordinator, proposer, cluster.FindCoordinatorAsync));
+        AddGroups(router, groupOffsets, new GroupsHandler(broker.Groups, _coordinator, proposer, cluster.FindCoordinatorAsync));
         AddTransactions(router, services, cluster, groupOffsets);
         AddConsumerProtocol(router, services.Create<ConsumerHeartbeatHandler>(_coordinator), new(broker.Groups, _coordinator));
         Meters = [.. router.Apis.Select(api => api.Meter)];
@@ -79,7 +79,7 @@ internal sealed class KafkaPort : IAsyncDisposable
         _forwarder.Dispose();
     }
 
-    private void AddTools(KafkaRouter router, OffsetsAnswer offsets, ConfigsAnswer configs)
+    private void AddTools(KafkaRouter router, OffsetsHandler offsets, ConfigsHandler configs)
     {
         router.Add<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse>((2, 4), ClientAction.DescribeTopic, offsets.FindEndsAsync);
         router.Add<DescribeClusterRequest, DescribeClusterResponse>((0, 1), ClientAction.DescribeCluster, _metadata.DescribeAsync);
@@ -89,7 +89,7 @@ internal sealed class KafkaPort : IAsyncDisposable
             (0, 1), ClientAction.ConfigureTopic, configs.ChangeAsync);
     }
 
-    private static void AddTopics(KafkaRouter router, TopicsAnswer topics)
+    private static void AddTopics(KafkaRouter router, TopicsHandler topics)
     {
         router.Add<CreateTopicsRequest, CreateTopicsResponse>((2, 7), ClientAction.CreateTopic, topics.CreateAsync);
         router.Add<DeleteTopicsRequest, DeleteTopicsResponse>((1, 6), ClientAction.ManageTopic, topics.DeleteAsync);
@@ -97,12 +97,12 @@ internal sealed class KafkaPort : IAsyncDisposable
         router.Add<DeleteRecordsRequest, DeleteRecordsResponse>((0, 2), ClientAction.ManageTopic, topics.DeleteRecordsAsync);
     }
 
-    private void AddTransactions(KafkaRouter router, IServiceProvider services, KafkaCluster cluster, GroupOffsetsAnswer offsets)
+    private void AddTransactions(KafkaRouter router, IServiceProvider services, KafkaCluster cluster, GroupOffsetsHandler offsets)
     {
         var handler = services.Create<TransactionHandler>(_coordinator, offsets);
         var tools = services.Create<TransactionTools>(cluster, _coordinator);
         router.Add<InitProducerIdRequest, InitProducerIdResponse>(
-            (0, 5), ClientAction.Publish, services.Create<ProducerAnswer>(handler).AnswerAsync);
+            (0, 5), ClientAction.Publish, services.Create<ProducerIdHandler>(handler).AnswerAsync);
         router.Add<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>((0, 3), ClientAction.Transact, handler.AddPartitionsAsync);
         router.Add<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>((0, 4), ClientAction.Transact, handler.AddOffsetsAsync);
         router.Add<EndTxnRequest, EndTxnResponse>((0, 5), ClientAction.Transact, handler.EndAsync);
@@ -120,7 +120,7 @@ internal sealed class KafkaPort : IAsyncDisposable
             (0, 1), ClientAction.DescribeGroup, descriptions.HandleAsync);
     }
 
-    private static void AddMembership(KafkaRouter router, MembershipAnswer members)
+    private static void AddMembership(KafkaRouter router, MembershipHandler members)
     {
         router.Add<JoinGroupRequest, JoinGroupResponse>((0, 9), ClientAction.Consume, members.JoinAsync);
         router.Add<SyncGroupRequest, SyncGroupResponse>((0, 5), ClientAction.Consume, members.SyncAsync);
@@ -128,7 +128,7 @@ internal sealed class KafkaPort : IAsyncDisposable
         router.Add<LeaveGroupRequest, LeaveGroupResponse>((0, 5), ClientAction.Consume, members.LeaveAsync);
     }
 
-    private static void AddGroups(KafkaRouter router, GroupOffsetsAnswer offsets, GroupsAnswer groups)
+    private static void AddGroups(KafkaRouter router, GroupOffsetsHandler offsets, GroupsHandler groups)
     {
         router.Add<OffsetCommitRequest, OffsetCommitResponse>((2, 9), ClientAction.Consume, offsets.CommitAsync);
         router.Add<OffsetFetchRequest, OffsetFetchResponse>((1, 9), ClientAction.DescribeGroup, offsets.FetchAsync);

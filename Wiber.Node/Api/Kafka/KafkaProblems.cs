@@ -1,11 +1,10 @@
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker;
 using Wiber.Node.Replica;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Kafka;
 

@@ -1,10 +1,10 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
-using Wiber.Client.Measuring;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Storage;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.Node.Api.Kafka;
 

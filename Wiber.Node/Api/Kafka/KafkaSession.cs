@@ -2,13 +2,13 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Net;
-using Wiber.Client.Security.Accounts;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Sasl;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Replica;
+using Wiber.Platform.Security.Accounts;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -52,7 +52,7 @@ internal sealed class KafkaSession : ClientSession
     private readonly SaslLogin _login;
     private readonly ProduceThrottle _throttle;
     private readonly string _host;
-    private readonly ConnectedClient? _client;
+    private readonly ClientRecord? _client;
     private readonly ILogger _logger;
     private readonly Action<string> _close;
     private readonly Queue<(Task Response, int Bytes)> _open = new();

@@ -2,8 +2,7 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
-using LogDirPartition = Wiber.Node.Api.Kafka.Protocol.DescribeLogDirsResponse.DescribeLogDirsPartition;
-using LogDirTopic = Wiber.Node.Api.Kafka.Protocol.DescribeLogDirsResponse.DescribeLogDirsTopic;
+using static Wiber.Node.Api.Kafka.Protocol.DescribeLogDirsResponse;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -34,18 +33,18 @@ internal sealed class LogDirsHandler(MessageBroker broker, DiskWatch diskWatch)
         return new(new DescribeLogDirsResponse { Results = [directory] });
     }
 
-    private static IEnumerable<int> PartitionsOf(TopicDescription topic) => Enumerable.Range(0, topic.Partitions.Count);
+    private static IEnumerable<int> PartitionsOf(TopicMetadata topic) => Enumerable.Range(0, topic.Partitions.Count);
 
-    private LogDirTopic Describe(string topic, IEnumerable<int> partitions, KafkaCall call)
+    private DescribeLogDirsTopic Describe(string topic, IEnumerable<int> partitions, KafkaCall call)
     {
-        LogDirPartition[] found =
+        DescribeLogDirsPartition[] found =
         [
             .. from partition in partitions
                let bytes = broker.FindPartitionBytes(topic, partition)
                where bytes is not null
-               select new LogDirPartition { PartitionIndex = partition, PartitionSize = bytes.Value },
+               select new DescribeLogDirsPartition { PartitionIndex = partition, PartitionSize = bytes.Value },
         ];
         call.Memory.ReserveResponse(found.Length + 1, topic.Length);
-        return new LogDirTopic { Name = topic, Partitions = found };
+        return new DescribeLogDirsTopic { Name = topic, Partitions = found };
     }
 }

@@ -1,16 +1,15 @@
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -18,7 +17,7 @@ namespace Wiber.Node.Api.Kafka;
 /// Tells clients the nodes, the topics and who leads them. A node responds from its own state, but catches up before it omits a topic.
 /// A missing topic is created if both the client and the cluster's configuration allow that.
 /// </summary>
-internal sealed class MetadataAnswer(
+internal sealed class MetadataHandler(
     ClusterConfig clusterConfig, LiveSettings settings, MessageBroker broker, ReplicaLoop loop, Applier applier, LeaderForwarder forwarder,
     AdmissionControl admission, KafkaCluster cluster, TopicResolver resolver, ILogger logger)
 {
@@ -53,7 +52,7 @@ internal sealed class MetadataAnswer(
             // A client that needs a referral gets it with a stale list, because it would reconnect to this node.
             if (!isComplete && (HasNoState() || (referral is null && IsBehind())))
             {
-                throw new ProblemException(Problems.Problem.NotReady("this node is catching up, and cannot list the topics yet"));
+                throw new ProblemException(Problem.NotReady("this node is catching up, and cannot list the topics yet"));
             }
 
             topics.AddRange(broker.ListTopics()
@@ -86,7 +85,7 @@ internal sealed class MetadataAnswer(
             ClusterAuthorizedOperations = request.IncludeClusterAuthorizedOperations ? OperationsOnCluster(call) : int.MinValue,
         };
 
-        MetadataResponse.MetadataResponseTopic Describe(TopicDescription topic, KafkaLeader led) =>
+        MetadataResponse.MetadataResponseTopic Describe(TopicMetadata topic, KafkaLeader led) =>
             Write(call, topic, led, request.IncludeTopicAuthorizedOperations);
     }
 
@@ -138,7 +137,7 @@ internal sealed class MetadataAnswer(
         bool mayMake = request.AllowAutoTopicCreation && !InternalTopics.Contains(name);
         try
         {
-            TopicDescription? topic = broker.FindTopic(name);
+            TopicMetadata? topic = broker.FindTopic(name);
             if (topic is null && mayMake && settings.Topics.AutoCreate)
             {
                 topic = await MakeAsync(name, call);
@@ -186,7 +185,7 @@ internal sealed class MetadataAnswer(
     }
 
     /// <summary>Makes a topic here, if this node leads, or through the leader: then it may come to this node a moment later.</summary>
-    private async ValueTask<TopicDescription?> MakeAsync(string name, KafkaCall call)
+    private async ValueTask<TopicMetadata?> MakeAsync(string name, KafkaCall call)
     {
         admission.Require(new Operation(call.Access.Caller, ClientAction.AutoCreateTopic, name));
         if (cluster.Leader.IsHere)
@@ -199,7 +198,7 @@ internal sealed class MetadataAnswer(
         return broker.FindTopic(name);
     }
 
-    private MetadataResponse.MetadataResponseTopic Write(KafkaCall call, TopicDescription topic, KafkaLeader leader, bool withOperations)
+    private MetadataResponse.MetadataResponseTopic Write(KafkaCall call, TopicMetadata topic, KafkaLeader leader, bool withOperations)
     {
         call.Memory.ReserveResponse(topic.Partitions.Count + 1, topic.Name.Length);
         int[] replicas = [.. cluster.Nodes.Select(each => each.NodeId)];

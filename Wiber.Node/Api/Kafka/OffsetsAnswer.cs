@@ -7,12 +7,12 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Storage.Archive;
-using PartitionAnswer = Wiber.Node.Api.Kafka.Protocol.ListOffsetsResponse.ListOffsetsPartitionResponse;
+using static Wiber.Node.Api.Kafka.Protocol.ListOffsetsResponse;
 
 namespace Wiber.Node.Api.Kafka;
 
 /// <summary>Finds the offsets at which partitions begin and end, or those of a time.</summary>
-internal sealed class OffsetsAnswer(MessageBroker broker, KafkaCluster cluster)
+internal sealed class OffsetsHandler(MessageBroker broker, KafkaCluster cluster)
 {
     private const long Latest = -1;
     private const long Earliest = -2;
@@ -110,7 +110,7 @@ internal sealed class OffsetsAnswer(MessageBroker broker, KafkaCluster cluster)
         return answer;
     }
 
-    private PartitionAnswer Find(
+    private ListOffsetsPartitionResponse Find(
         string topic,
         ListOffsetsRequest.ListOffsetsPartition asked,
         bool isStableEnd,
@@ -118,7 +118,7 @@ internal sealed class OffsetsAnswer(MessageBroker broker, KafkaCluster cluster)
         KafkaError refusal,
         CancellationToken ended)
     {
-        var answer = new PartitionAnswer { PartitionIndex = asked.PartitionIndex, LeaderEpoch = leader.Epoch };
+        var answer = new ListOffsetsPartitionResponse { PartitionIndex = asked.PartitionIndex, LeaderEpoch = leader.Epoch };
         refusal = refusal == KafkaError.None ? KafkaCluster.CheckLeader(leader, asked.CurrentLeaderEpoch) : refusal;
         if (refusal == KafkaError.None && broker.FindBounds(topic, asked.PartitionIndex) is { } bounds)
         {

@@ -7,10 +7,11 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
-using PartitionAnswer = Wiber.Node.Api.Kafka.Protocol.ProduceResponse.PartitionProduceResponse;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
+using Wiber.Protocol.Messages;
+using static Wiber.Node.Api.Kafka.Protocol.ProduceResponse;
 
 namespace Wiber.Node.Api.Kafka;
 
@@ -18,7 +19,7 @@ namespace Wiber.Node.Api.Kafka;
 /// Stores what Kafka's producers send, always on the disks of a majority, as an offset is given only there. The batches of a request, and
 /// of those behind it on the same connection, are proposed in their order and replicated together.
 /// </summary>
-internal sealed class ProduceAnswer(
+internal sealed class ProduceHandler(
     MessageBroker broker, ReplicaLoop loop, Leadership leadership, LogProposer proposer, Publisher publisher,
     KafkaCluster cluster)
 {
@@ -46,7 +47,7 @@ internal sealed class ProduceAnswer(
         {
             KafkaError denied = call.Admit(topic.Name);
             KafkaError refusal = denied == KafkaError.None ? requestError : denied;
-            TopicDescription? known = null;
+            TopicMetadata? known = null;
             if (refusal == KafkaError.None)
             {
                 (known, refusal) = await FindTopicAsync(topic.Name, call);
@@ -124,7 +125,7 @@ internal sealed class ProduceAnswer(
         return cluster.Leader.IsHere && broker.IsWritable ? KafkaError.None : KafkaError.NotLeaderOrFollower;
     }
 
-    private async ValueTask<(TopicDescription? Topic, KafkaError Error)> FindTopicAsync(string name, KafkaCall call)
+    private async ValueTask<(TopicMetadata? Topic, KafkaError Error)> FindTopicAsync(string name, KafkaCall call)
     {
         if (broker.FindDestination(name) is { } known)
         {
@@ -136,13 +137,13 @@ internal sealed class ProduceAnswer(
     }
 
     /// <summary>The topic's number, if it has the partition.</summary>
-    private static int? FindPartition(TopicDescription? topic, int partition) =>
+    private static int? FindPartition(TopicMetadata? topic, int partition) =>
         (uint)partition < (uint)(topic?.Partitions.Count ?? 0) ? topic!.Number : null;
 
     /// <summary>Whether what came before it in the partition went to the same topic, see <see cref="ProducerRuns"/>.</summary>
     private bool IsInTurn(
         string name,
-        TopicDescription? topic,
+        TopicMetadata? topic,
         ProduceRequest.PartitionProduceData data,
         ProducerRuns runs,
         out RecordNumbers? numbers)
@@ -172,7 +173,7 @@ internal sealed class ProduceAnswer(
     /// <param name="bytesLeft">What a request unpacks to is bounded, however many partitions it is for.</param>
     private ProducedPart Place(
         KafkaCall call,
-        TopicDescription topic,
+        TopicMetadata topic,
         ProduceRequest.PartitionProduceData data,
         RecordNumbers? numbers,
         TransactionalProduce transaction,
@@ -181,7 +182,7 @@ internal sealed class ProduceAnswer(
         try
         {
             // Only Kafka's library can repeat a sequence number, never its application.
-            Caller caller = call.Access.Caller with { ThrottledAs = call.Throttle!.Key, Hint = Client.Api.PublishHint.Retry };
+            Caller caller = call.Access.Caller with { ThrottledAs = call.Throttle!.Key, Hint = PublishHint.Retry };
             call.Memory.Reserve(BatchOverheadBytes);
             using RecordBatch batch = RecordBatch.Open(
                 data.Records ?? default, Math.Clamp(bytesLeft, 0, MessageBatchLimits.BatchBytesMax), call.Memory);
@@ -215,7 +216,7 @@ internal sealed class ProduceAnswer(
             parts = parts.ConvertAll(part => part.IsRejectedByTopic ? new(part.Partition, [], KafkaError.NotLeaderOrFollower, null) : part);
         }
 
-        var answers = new List<PartitionAnswer>(parts.Count);
+        var answers = new List<PartitionProduceResponse>(parts.Count);
         foreach (ProducedPart part in parts)
         {
             answers.Add(await AnswerAsync(part));
@@ -224,7 +225,7 @@ internal sealed class ProduceAnswer(
         if (request.Acks == 0)
         {
             // The end of the connection is the only sign that a client gets that wants no answers.
-            PartitionAnswer? failed = answers.Find(answer => answer.ErrorCode != (short)KafkaError.None);
+            PartitionProduceResponse? failed = answers.Find(answer => answer.ErrorCode != (short)KafkaError.None);
             return failed is null
                 ? null
                 : throw new KafkaException((KafkaError)failed.ErrorCode, failed.ErrorMessage ?? "a batch produced "
@@ -243,9 +244,9 @@ internal sealed class ProduceAnswer(
         return writer => response.Write(writer, version);
     }
 
-    private async ValueTask<PartitionAnswer> AnswerAsync(ProducedPart part)
+    private async ValueTask<PartitionProduceResponse> AnswerAsync(ProducedPart part)
     {
-        var answer = new PartitionAnswer
+        var answer = new PartitionProduceResponse
         {
             Index = part.Partition, ErrorCode = (short)part.Error, ErrorMessage = part.Text, BaseOffset = -1,
         };

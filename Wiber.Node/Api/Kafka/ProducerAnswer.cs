@@ -4,7 +4,7 @@ using Wiber.Node.Api.Kafka.Transactions;
 namespace Wiber.Node.Api.Kafka;
 
 /// <summary>Gives producers the ids under which they number what they send, so that a batch sent twice is stored once.</summary>
-internal sealed class ProducerAnswer(ProducerIds ids, TransactionHandler transactions)
+internal sealed class ProducerIdHandler(ProducerIds ids, TransactionHandler transactions)
 {
     public async ValueTask<InitProducerIdResponse> AnswerAsync(InitProducerIdRequest request, KafkaCall call)
     {

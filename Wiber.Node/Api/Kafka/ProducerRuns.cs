@@ -1,7 +1,7 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Kafka;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Wiber.Client.Api;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;

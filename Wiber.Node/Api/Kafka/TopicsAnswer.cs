@@ -11,7 +11,7 @@ using Wiber.Node.Replica;
 namespace Wiber.Node.Api.Kafka;
 
 /// <summary>Creates, grows and deletes topics, and deletes their first messages, on the leader.</summary>
-internal sealed class TopicsAnswer(
+internal sealed class TopicsHandler(
     LiveSettings settings, MessageBroker broker, ReplicaLoop loop, KafkaCluster cluster, TopicChanges topics)
 {
     private const int ByDefault = -1;
@@ -31,7 +31,7 @@ internal sealed class TopicsAnswer(
             {
                 call.RequireFirstChange(topic.Name);
                 TopicConfig config = Read(topic);
-                (TopicDescription? created, bool isNew) =
+                (TopicMetadata? created, bool isNew) =
                     await topics.CreateAsync(
                         call.Access.Caller, new CreateTopic(topic.Name, config), request.ValidateOnly, call.Ended);
                 if (!isNew)

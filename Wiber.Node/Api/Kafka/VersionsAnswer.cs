@@ -6,7 +6,7 @@ namespace Wiber.Node.Api.Kafka;
 /// Tells clients which requests the node answers, in which versions: the first thing they ask on every connection. Who asks in a version
 /// that the node does not know gets the answer of the lowest, with an error, and asks again.
 /// </summary>
-internal static class VersionsAnswer
+internal static class VersionsHandler
 {
     private const short VersionMax = 4;
 

@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Connections;
 using Wiber.Client.Configuration;
-using Wiber.Client.Measuring;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Compatibility.Chat;
 using Wiber.Node.Api.Compatibility.Lines;
@@ -8,6 +7,7 @@ using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Metrics;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.Node.Api.Limits;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Win32.SafeHandles;
-using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
 
 namespace Wiber.Node.Api.Limits;
 

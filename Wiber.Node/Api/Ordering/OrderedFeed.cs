@@ -164,16 +164,16 @@ internal sealed class OrderedFeed : IMessageFeed
     }
 
     /// <summary>What is held, in the order in which it will go out.</summary>
-    public IReadOnlyList<HeldMessage> ListHeld()
+    public IReadOnlyList<BufferedMessage> ListHeld()
     {
         lock (_gate)
         {
-            return [.. _window.Held.Select(each => new HeldMessage(Topic, each.Key, each.Item))];
+            return [.. _window.Held.Select(each => new BufferedMessage(Topic, each.Key, each.Item))];
         }
     }
 
     /// <summary>Lets everything go out that is held, and says what that is.</summary>
-    public IReadOnlyList<HeldMessage> Force()
+    public IReadOnlyList<BufferedMessage> Force()
     {
         lock (_gate)
         {
@@ -316,4 +316,4 @@ internal sealed class OrderedFeed : IMessageFeed
 /// <param name="Topic">Its topic.</param>
 /// <param name="Key">Where it belongs.</param>
 /// <param name="Message">The message.</param>
-internal readonly record struct HeldMessage(string Topic, OrderKey Key, StoredMessage Message);
+internal readonly record struct BufferedMessage(string Topic, OrderKey Key, StoredMessage Message);

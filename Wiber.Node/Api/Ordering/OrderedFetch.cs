@@ -17,7 +17,7 @@ namespace Wiber.Node.Api.Ordering;
 /// wait for their window; <c>complete</c> that everything in the topic was looked at.
 /// </remarks>
 internal sealed class OrderedFetch(
-    MessageBroker broker, NodeLimits limits, StallWatch stall, OrderedReads reads, CancellationToken stopping)
+    MessageBroker broker, NodeLimits limits, ReplicaStallWatch stall, OrderedReads reads, CancellationToken stopping)
 {
     /// <summary>Reads of the log for one answer; the first that finds nothing ends it.</summary>
     private const int ReadsMax = 64;

@@ -1,4 +1,3 @@
-using Wiber.Client.Measuring;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.ClockSync;
@@ -6,6 +5,7 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.Node.Api.Ordering;
 
@@ -45,7 +45,7 @@ internal sealed class OrderedReads(LogHorizon horizon, ResourceLimit memory)
     /// <summary>Lists what is held, in the order in which it will go out.</summary>
     /// <param name="caller">Only the topics that it may read are listed.</param>
     /// <param name="countMax">At most so many.</param>
-    public IReadOnlyList<HeldMessage> ListHeld(Caller caller, int countMax)
+    public IReadOnlyList<BufferedMessage> ListHeld(Caller caller, int countMax)
     {
         lock (_gate)
         {
@@ -55,7 +55,7 @@ internal sealed class OrderedReads(LogHorizon horizon, ResourceLimit memory)
     }
 
     /// <summary>Lets everything go out that is held: of a topic, or of all. Says what that is.</summary>
-    public IReadOnlyList<HeldMessage> Force(string? topic)
+    public IReadOnlyList<BufferedMessage> Force(string? topic)
     {
         lock (_gate)
         {

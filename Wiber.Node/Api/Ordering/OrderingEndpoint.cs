@@ -1,5 +1,4 @@
 using System.Text;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
@@ -46,12 +45,12 @@ internal sealed class OrderingEndpoint(NodeId self, OrderedReads reads)
     public Task HandleForceAsync(HttpContext context)
     {
         Query.AllowOnly(context.Request, "topic");
-        IReadOnlyList<HeldMessage> forced = reads.Force(Query.Text(context.Request, "topic"));
+        IReadOnlyList<BufferedMessage> forced = reads.Force(Query.Text(context.Request, "topic"));
         var document = new ForcedMessages { Node = self.Value, Forced = forced.Count, Messages = [.. forced.Take(ListedMax).Select(Describe)] };
         return JsonAnswer.WriteAsync(context.Response, document, WiberJsonContext.Default.ForcedMessages);
     }
 
-    private static Client.Api.HeldMessage Describe(HeldMessage held)
+    private static HeldMessage Describe(BufferedMessage held)
     {
         MessageView message = held.Message.Open();
         return new()

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Wiber.Client.Publishing;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.Writes;

@@ -9,7 +9,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
-using WiberHeaders = Wiber.Client.Api.WiberHeaders;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Publishing;
 
@@ -40,7 +40,7 @@ internal sealed class BatchPublishEndpoint(
         using RequestBody body = await RequestBody.ReadAsync(request, limits.RequestBytes, context.RequestAborted);
         List<BatchTarget> targets = ReadTargets(body.Span);
         body.ReturnBuffer();
-        Caller caller = Caller.Of(request) with { Hint = request.Headers[Client.Api.PublishHint.Header] };
+        Caller caller = Caller.Of(request) with { Hint = request.Headers[PublishHint.Header] };
         ILookup<string, int> positions = Enumerable.Range(0, targets.Count).ToLookup(i => targets[i].Topic);
 
         // Check all batches first, so that a rejected request creates no topic.

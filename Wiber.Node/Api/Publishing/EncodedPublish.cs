@@ -1,13 +1,12 @@
 using System.Text;
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.Writes;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
-using Problem = Wiber.Node.Api.Problems.Problem;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Publishing;
 
@@ -52,7 +51,7 @@ internal static class EncodedPublish
 
     /// <summary>Validates and routes the message of a <see cref="PublishFrame"/>.</summary>
     /// <exception cref="ProblemException">The batch is not one valid message.</exception>
-    public static RoutedBatch ReadFrame(MessageRouter router, TopicDescription topic, ReadOnlySpan<byte> encoded, in PublishFrameRequest header)
+    public static RoutedBatch ReadFrame(MessageRouter router, TopicMetadata topic, ReadOnlySpan<byte> encoded, in PublishFrameRequest header)
     {
         if (!MessageBatchValidator.TryValidate(encoded, out MessageBatchProblem problem))
         {

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.Writes;

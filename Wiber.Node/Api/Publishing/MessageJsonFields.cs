@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Clock;
 

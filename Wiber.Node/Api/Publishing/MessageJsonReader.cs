@@ -1,12 +1,10 @@
 using System.Text.Json;
 using System.Text.Unicode;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.Writes;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Node.Api.Publishing;
 

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Buffers.Text;
 using System.Text;
-using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Publishing;
 

@@ -4,7 +4,6 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http.Features;
 using Wiber.Client.Messages;
-using Wiber.Client.Publishing;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Faults;
@@ -17,7 +16,7 @@ using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
-using WiberHeaders = Wiber.Client.Api.WiberHeaders;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Publishing;
 
@@ -49,7 +48,7 @@ internal sealed class PublishConnectionEndpoint(IServiceProvider services, Reque
 
         // A redirect to the leader must not name the path of the upgrade request.
         Caller caller = Caller.Of(context.Request) with { Request = null };
-        var connection = services.Create<PublishConnection>(caller, kind, new GatheredOutput(context, stream, ended.Token));
+        var connection = services.Create<PublishSession>(caller, kind, new GatheredOutput(context, stream, ended.Token));
         try
         {
             await connection.RunAsync(stream, faults, ended.Token);
@@ -65,7 +64,7 @@ internal sealed class PublishConnectionEndpoint(IServiceProvider services, Reque
 /// A connection on which a client pipelines single messages. Those that arrive together are proposed together, and the applying thread
 /// writes their responses.
 /// </summary>
-internal sealed class PublishConnection(
+internal sealed class PublishSession(
     ReplicaLoop loop, Leadership leadership, LogProposer proposer, AdmissionControl admission, TopicResolver topics,
     NodeLimits limits, FatalErrors fatal, Publisher publisher, QueueResolver queues, DelayedMessages delayed, Caller caller,
     RequestKind kind, GatheredOutput output)
@@ -184,13 +183,13 @@ internal sealed class PublishConnection(
         output.Flush();
     }
 
-    private TopicDescription? TryFindTopic(PipelinedRequest request) =>
+    private TopicMetadata? TryFindTopic(PipelinedRequest request) =>
         request.Header.IsJob ? queues.TryFindTopic(caller, request.Topic) : topics.TryFind(request.Topic);
 
-    private RoutedBatch Decode(PipelinedRequest request, TopicDescription topic) =>
+    private RoutedBatch Decode(PipelinedRequest request, TopicMetadata topic) =>
         EncodedPublish.ReadFrame(publisher.Context.Router, topic, request.Batch, request.Header);
 
-    private PipelinedMessage Admit(PipelinedRequest request, TopicDescription topic, RoutedBatch batch, LimitUse held)
+    private PipelinedMessage Admit(PipelinedRequest request, TopicMetadata topic, RoutedBatch batch, LimitUse held)
     {
         var write = new WriteOperation(publisher.Context, request.Header.IsJob ? WritePolicy.Jobs : WritePolicy.Default, topic, batch)
         {
@@ -212,7 +211,7 @@ internal sealed class PublishConnection(
             await leadership.WaitAsync((ulong)request.Header.LeaderWaitMs, ended);
             leadership.Require(null);
             string name = request.Header.IsJob ? await queues.FindTopicAsync(caller, request.Topic, ended) : request.Topic;
-            TopicDescription topic = await topics.FindAsync(name, caller);
+            TopicMetadata topic = await topics.FindAsync(name, caller);
             RoutedBatch batch = Decode(request, topic);
             if (request.Header.IsJob)
             {
@@ -325,9 +324,9 @@ internal sealed class PublishConnection(
     }
 }
 
-/// <summary>A message of a <see cref="PublishConnection"/> that was proposed.</summary>
+/// <summary>A message of a <see cref="PublishSession"/> that was proposed.</summary>
 internal sealed class PipelinedMessage(
-    PublishConnection connection, uint number, WriteOperation write, AdmittedBatch batch, PipelinedUse use)
+    PublishSession connection, uint number, WriteOperation write, AdmittedBatch batch, PipelinedUse use)
     : PendingBatch(batch, write.Acks)
 {
     private readonly Activity? _replication = NodeActivities.StartReplication(use.Span, batch.Proposal.Record.Length);

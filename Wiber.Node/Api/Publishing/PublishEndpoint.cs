@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Jobs.Delayed;
@@ -7,9 +6,8 @@ using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Replica;
-using Problem = Wiber.Node.Api.Problems.Problem;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Publishing;
 
@@ -51,7 +49,7 @@ internal sealed class PublishEndpoint(
         bool isEncoded = parent is null && RequestContentType.Is(request.ContentType, BatchFrame.MediaType);
         bool isLines = !isEncoded && RequestContentType.IsLines(request.ContentType);
         Caller caller = Caller.Of(request) with { Hint = request.Headers[PublishHint.Header] };
-        TopicDescription topic = expectedOffset is null
+        TopicMetadata topic = expectedOffset is null
             ? await topics.FindAsync(name, caller)
             : await topics.FindCompactedAsync(name, context.RequestAborted);
         if (partition >= topic.Partitions.Count)

@@ -5,7 +5,6 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Microsoft.AspNetCore.WebUtilities;
-using Wiber.Client.Transport;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Faults;
@@ -19,6 +18,7 @@ using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Api.Publishing;
 
@@ -84,7 +84,7 @@ internal sealed class PublishFastPath(
     }
 
     /// <summary>Returns null unless the body is one valid message that needs neither a delay nor a lookup.</summary>
-    private FastPathProposal? TryAdmit(in PlainPost post, TopicDescription topic, FastPathConnection connection, LimitUse held)
+    private FastPathProposal? TryAdmit(in PlainPost post, TopicMetadata topic, FastPathConnection connection, LimitUse held)
     {
         try
         {

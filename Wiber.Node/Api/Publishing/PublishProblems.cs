@@ -1,7 +1,5 @@
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Publishing;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Background.Writes;
@@ -10,7 +8,6 @@ using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
-using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Publishing;
 

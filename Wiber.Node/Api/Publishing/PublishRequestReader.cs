@@ -2,14 +2,15 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Text;
-using Wiber.Client.Measuring;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
+using Wiber.Platform.Measuring;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Publishing;
 
-/// <summary>Reads what came together on a <see cref="PublishConnection"/>.</summary>
+/// <summary>Reads what came together on a <see cref="PublishSession"/>.</summary>
 internal sealed class PublishRequestReader(PipeReader input, TimeSpan requestTimeout, ResourceLimit memory)
     : RequestReader<PipelinedRequests>(input, requestTimeout, PublishFrame.RequestBytesMax, memory)
 {

@@ -1,7 +1,5 @@
 using System.Buffers;
 using System.Text.Json;
-using Wiber.Client.Api;
-using Wiber.Client.Publishing;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.Writes;

@@ -21,7 +21,7 @@ internal sealed class Publisher(WriteContext context, AdmissionControl admission
     /// <summary>Writes one message, and waits for a quorum.</summary>
     /// <exception cref="ProblemException">The message is rejected.</exception>
     public Task<WriteResult> WriteAsync(
-        in Caller caller, WritePolicy policy, TopicDescription topic, in MessageContent message, int? partition = null)
+        in Caller caller, WritePolicy policy, TopicMetadata topic, in MessageContent message, int? partition = null)
     {
         RoutedBatch batch = context.Router.Begin(topic, partition);
         if (!batch.TryAdd(message, out MessageBatchError error))

@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Wiber.Client.Measuring;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Storage;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.Node.Api.Publishing;
 

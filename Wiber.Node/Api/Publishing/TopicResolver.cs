@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
@@ -8,8 +7,6 @@ using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
-using Problem = Wiber.Node.Api.Problems.Problem;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Publishing;
 
@@ -17,14 +14,14 @@ namespace Wiber.Node.Api.Publishing;
 internal sealed class TopicResolver(MessageBroker broker, WriteContext context, LiveSettings settings, LogProposer proposer, ReadGate gate)
 {
     /// <summary>Returns the topic if it can be written without a wait, or else null.</summary>
-    public TopicDescription? TryFind(string name) => context.IsApplyingEarlierTerms ? null : broker.FindDestination(name);
+    public TopicMetadata? TryFind(string name) => context.IsApplyingEarlierTerms ? null : broker.FindDestination(name);
 
     /// <summary>Returns the topic, and creates it if necessary.</summary>
     /// <param name="name">Its name.</param>
     /// <param name="caller">The client that needs it.</param>
     /// <param name="partitions">The partition count of a new topic, or null for the configured one.</param>
     /// <exception cref="ProblemException">It does not exist, and cannot be created.</exception>
-    public async ValueTask<TopicDescription> FindAsync(string name, Caller caller, int? partitions = null)
+    public async ValueTask<TopicMetadata> FindAsync(string name, Caller caller, int? partitions = null)
     {
         await WaitForTermAsync(caller);
         if (broker.FindDestination(name) is { } known)
@@ -44,7 +41,7 @@ internal sealed class TopicResolver(MessageBroker broker, WriteContext context, 
 
     /// <summary>Finds the topic of a conditional message. It is never created, because it would not be compacted.</summary>
     /// <exception cref="ProblemException">The topic does not support conditions.</exception>
-    public async ValueTask<TopicDescription> FindCompactedAsync(string name, CancellationToken aborted)
+    public async ValueTask<TopicMetadata> FindCompactedAsync(string name, CancellationToken aborted)
     {
         if (TryFind(name) is { Config.Compaction: not null } known && broker.CountUnindexed(name) == 0)
         {
@@ -52,7 +49,7 @@ internal sealed class TopicResolver(MessageBroker broker, WriteContext context, 
         }
 
         await gate.ConfirmAsync(aborted);
-        TopicDescription topic = broker.FindTopic(name) ?? throw new ProblemException(Problem.UnknownTopic(name) with
+        TopicMetadata topic = broker.FindTopic(name) ?? throw new ProblemException(Problem.UnknownTopic(name) with
         {
             Detail = $"topic \"{name}\" does not exist, and an expected offset requires a compacted topic; create it with: "
                 + $"wiber topics create {name} --compact",
@@ -82,17 +79,17 @@ internal sealed class TopicResolver(MessageBroker broker, WriteContext context, 
     private static CancellationToken AbortOf(in Caller caller) => caller.Request?.HttpContext.RequestAborted ?? CancellationToken.None;
 
     /// <summary>The outcome describes the topic even if another request has created it.</summary>
-    private async Task<TopicDescription> CreateAsync(CreateTopic command, Caller caller)
+    private async Task<TopicMetadata> CreateAsync(CreateTopic command, Caller caller)
     {
         ApplyOutcome outcome = await proposer.ProposeAsync(command, caller);
         return PublishProblems.Of(outcome) is { } problem ? throw new ProblemException(problem) : outcome.TopicDescription!;
     }
 
     /// <summary>Looks for a topic again after a read barrier, because a deposed leader does not know the newest topics.</summary>
-    private async Task<TopicDescription?> ConfirmAsync(string name, CancellationToken aborted)
+    private async Task<TopicMetadata?> ConfirmAsync(string name, CancellationToken aborted)
     {
         await gate.ConfirmAsync(aborted);
-        TopicDescription? found = broker.FindTopic(name);
+        TopicMetadata? found = broker.FindTopic(name);
         if (found is null && !settings.Topics.AutoCreate)
         {
             throw new ProblemException(Problem.UnknownTopic(name) with

@@ -1,11 +1,9 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Api.Quotas;
 

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Wiber.Client.Api;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker.Groups.State;

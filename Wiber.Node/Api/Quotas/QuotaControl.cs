@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Limits;
@@ -13,7 +11,7 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Api.Quotas;
 
@@ -38,7 +36,7 @@ internal sealed class QuotaControl(
 
     /// <summary>Charges a connection to a token. An admin has no connection quota, so that it can always connect.</summary>
     /// <returns>The reason to reject the connection, or null.</returns>
-    public Problem? ChargeConnection(Connections.ConnectedClient client, Grant grant)
+    public Problem? ChargeConnection(ClientRecord client, Grant grant)
     {
         if (client.Reserved is { } reserved)
         {

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Microsoft.AspNetCore.Connections.Features;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
@@ -11,7 +10,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Reading;
 
@@ -26,7 +25,7 @@ namespace Wiber.Node.Api.Reading;
 /// invalid_topic, invalid_argument, 404 unknown_topic, unknown_partition, 503 no_leader, overloaded, not_ready.
 /// </remarks>
 internal sealed class BatchFetchEndpoint(
-    MessageBroker broker, NodeLimits limits, StallWatch stall, ReadGate gate, CancellationToken stopping)
+    MessageBroker broker, NodeLimits limits, ReplicaStallWatch stall, ReadGate gate, CancellationToken stopping)
 {
     public async Task HandleAsync(HttpContext context)
     {
@@ -49,7 +48,7 @@ internal sealed class BatchFetchEndpoint(
 
         using MemoryUse held =
             limits.AnswerBytes.Hold(Caller.Of(context.Request).Grant?.Name, result.Batches.Sum(batch => (long)batch.Bytes));
-        await BatchFetchAnswer.WriteAsync(context.Response, result);
+        await BatchFetchResponse.WriteAsync(context.Response, result);
     }
 
     private async Task<BatchReadResult> ReadAsync(BatchFetchQuery query, HttpContext context)
@@ -99,7 +98,7 @@ internal sealed class BatchFetchEndpoint(
 /// Answers with stored batches, straight from the memory that they were read into. A slow reader keeps a piece of its answer in
 /// the node's buffers, not all of it twice.
 /// </summary>
-internal static class BatchFetchAnswer
+internal static class BatchFetchResponse
 {
     public static async Task WriteAsync(HttpResponse response, BatchReadResult result)
     {

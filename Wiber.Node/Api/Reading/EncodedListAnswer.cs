@@ -4,10 +4,10 @@ using System.Globalization;
 using System.Text.Json;
 using Microsoft.Extensions.Primitives;
 using Microsoft.Net.Http.Headers;
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Broker.Reading;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Reading;
 

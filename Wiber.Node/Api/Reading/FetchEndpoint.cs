@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Json;
@@ -11,6 +10,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Reading;
 
@@ -26,7 +26,7 @@ namespace Wiber.Node.Api.Reading;
 /// unknown_topic, unknown_partition, 410 unknown_position, 503 no_leader, overloaded, not_ready.
 /// </remarks>
 internal sealed class FetchEndpoint(
-    MessageBroker broker, NodeLimits limits, StallWatch stall, ReadGate gate, OrderedReads ordered, DeliveryInterceptor faults,
+    MessageBroker broker, NodeLimits limits, ReplicaStallWatch stall, ReadGate gate, OrderedReads ordered, DeliveryInterceptor faults,
     CancellationToken stopping)
 {
     private readonly OrderedFetch _orderedFetch = new(broker, limits, stall, ordered, stopping);
@@ -55,7 +55,7 @@ internal sealed class FetchEndpoint(
 
         using var memory = new RentedMemory();
         TopicReadResult result = await ReadAsync(query, memory, context);
-        if (faults.IsArmed && (string?)context.Request.Headers[Client.Api.WiberHeaders.Group] is { } group)
+        if (faults.IsArmed && (string?)context.Request.Headers[WiberHeaders.Group] is { } group)
         {
             int count = await faults.PassAsync(
                 query.Topic,
@@ -181,7 +181,7 @@ internal sealed record FetchQuery
     /// <summary>With <see cref="Last"/>: from this place instead of the end.</summary>
     public LogPlace Before { get; init; } = LogPlace.End;
 
-    public required MessageFilter Filter { get; init; }
+    public required ReadFilter Filter { get; init; }
 
     public required int Limit { get; init; }
 

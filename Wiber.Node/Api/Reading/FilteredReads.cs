@@ -98,7 +98,7 @@ internal sealed class FilteredReads(MessageBroker broker, string topic, Filtered
 }
 
 /// <summary>A read with a filter, and its index in the request.</summary>
-internal sealed record FilteredRead(int Index, int? Partition, TopicCursor Cursor, MessageFilter Filter)
+internal sealed record FilteredRead(int Index, int? Partition, TopicCursor Cursor, ReadFilter Filter)
 {
     public bool Wants(int partition, long offset) => (Partition ?? partition) == partition && offset >= Cursor[partition];
 }

@@ -60,7 +60,7 @@ internal static class HistoryQuery
     /// <summary>The offsets of another topic's cursor are never used, so they need no check.</summary>
     private static bool IsInBackup(MessageBroker broker, string topic, TopicCursor position)
     {
-        TopicDescription? known = broker.FindTopic(topic);
+        TopicMetadata? known = broker.FindTopic(topic);
         return (position.TopicNumber is { } number && number != known?.Number)
             || (known is not null && known.Partitions.All(
                 each => position[each.Partition] == 0

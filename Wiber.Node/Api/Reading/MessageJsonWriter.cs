@@ -3,6 +3,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Reading;
 

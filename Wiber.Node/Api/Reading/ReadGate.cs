@@ -1,5 +1,4 @@
 using System.Globalization;
-using Wiber.Client.Transport;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Limits;
@@ -9,8 +8,7 @@ using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
-using ReadBarrier = Wiber.Client.Reading.ReadBarrier;
-using Remedies = Wiber.Client.Api.Remedies;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Api.Reading;
 

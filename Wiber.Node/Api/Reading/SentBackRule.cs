@@ -1,8 +1,8 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Reading;
 

@@ -1,12 +1,11 @@
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Replica;
-using WiberHeaders = Wiber.Client.Api.WiberHeaders;
 
 namespace Wiber.Node.Api.Reading;
 
 /// <summary>
-/// What readers get from a stalled node (<see cref="StallWatch"/>): the messages that it has, and an error instead of a wait for new ones.
+/// What readers get from a stalled node (<see cref="ReplicaStallWatch"/>): the messages that it has, and an error instead of a wait for new ones.
 /// </summary>
 internal static class StalledReads
 {
@@ -17,7 +16,7 @@ internal static class StalledReads
     };
 
     /// <summary>Middleware that marks the responses of a stalled node, so that a client that polls without waiting can leave it too.</summary>
-    public static Func<RequestDelegate, RequestDelegate> MarkResponses(StallWatch stall) => next => context =>
+    public static Func<RequestDelegate, RequestDelegate> MarkResponses(ReplicaStallWatch stall) => next => context =>
     {
         if (stall.IsStalled)
         {
@@ -28,7 +27,7 @@ internal static class StalledReads
     };
 
     /// <summary>Returns the token that ends a long poll when the node stalls. Pass it to <see cref="RejectIfStalled"/> afterward.</summary>
-    public static CancellationToken BeginLongPoll(StallWatch stall, int waitMs) => waitMs == 0 ? CancellationToken.None : stall.Token;
+    public static CancellationToken BeginLongPoll(ReplicaStallWatch stall, int waitMs) => waitMs == 0 ? CancellationToken.None : stall.Token;
 
     /// <summary>Ends a long poll that found no messages with an error if the node has stalled.</summary>
     /// <exception cref="ProblemException">The node has stalled.</exception>
@@ -43,7 +42,7 @@ internal static class StalledReads
     /// <summary>Returns the token that ends a stream when the node stalls.</summary>
     /// <remarks>An EventSource never reconnects after an error status, so it gets a stream that ends at once instead.</remarks>
     /// <exception cref="ProblemException">The node has stalled already.</exception>
-    public static CancellationToken BeginStream(HttpRequest request, StallWatch stall)
+    public static CancellationToken BeginStream(HttpRequest request, ReplicaStallWatch stall)
     {
         CancellationToken stalled = stall.Token;
         bool isEventSource = request.Headers.Accept == ServerSentEvents.MediaType && !ForwardRule.IsWiberClient(request);

@@ -1,11 +1,11 @@
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Topics;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Node.Api.Reading;
 
@@ -103,7 +103,7 @@ internal static class StartQuery
 
     private static void Require(MessageBroker broker, string topic, int? partition, StartOffset start)
     {
-        TopicDescription? known = broker.FindTopic(topic);
+        TopicMetadata? known = broker.FindTopic(topic);
         int count = known?.Partitions.Count ?? 0;
         if (start.Kind == StartKind.Offset && partition is null && count > 1)
         {
@@ -181,12 +181,12 @@ internal static class FilterQuery
     private const int TextBytesMax = 1024;
 
     /// <exception cref="ProblemException">A parameter is unusable, or the caller may not read with this filter.</exception>
-    public static MessageFilter Read(HttpRequest request, long? fromUs = null) =>
+    public static ReadFilter Read(HttpRequest request, long? fromUs = null) =>
         Read(request, Caller.Of(request), Query.Topic(request.HttpContext), fromUs);
 
     /// <summary>Parses a query string that is part of a request body.</summary>
     /// <exception cref="ProblemException">A parameter is unusable, or the caller may not read with this filter.</exception>
-    public static MessageFilter Parse(string query, Caller caller, string topic)
+    public static ReadFilter Parse(string query, Caller caller, string topic)
     {
         HttpRequest request = new DefaultHttpContext().Request;
         request.QueryString = new QueryString($"?{query}");
@@ -194,11 +194,11 @@ internal static class FilterQuery
         return Read(request, caller, topic, fromUs: null);
     }
 
-    private static MessageFilter Read(HttpRequest request, Caller caller, string topic, long? fromUs)
+    private static ReadFilter Read(HttpRequest request, Caller caller, string topic, long? fromUs)
     {
         byte[]? text = Query.Utf8(request, "text", TextBytesMax);
         HeaderCondition[] headers = ReadHeaders(request);
-        return new MessageFilter
+        return new ReadFilter
         {
             IsVisible = Authorization.Narrow(caller, topic, headers),
             Sender = Query.Utf8(request, "sender", MessageBatchLimits.SenderBytesMax),
@@ -214,7 +214,7 @@ internal static class FilterQuery
     }
 
     /// <exception cref="ProblemException">The filter selects current values, and the topic has no complete key index.</exception>
-    public static void RequireApplicable(MessageBroker broker, string topic, MessageFilter filter)
+    public static void RequireApplicable(MessageBroker broker, string topic, ReadFilter filter)
     {
         if (filter.Current && broker.FindTopic(topic) is { Config.Compaction: null })
         {

@@ -28,7 +28,7 @@ namespace Wiber.Node.Api.Reading;
 /// overloaded, not_ready. The stream ends when the node stalls, see <see cref="StalledReads"/>.
 /// </remarks>
 internal sealed class StreamEndpoint(
-    MessageBroker broker, NodeLimits limits, StallWatch stall, ReadGate gate, OrderedReads ordered, CancellationToken stopping)
+    MessageBroker broker, NodeLimits limits, ReplicaStallWatch stall, ReadGate gate, OrderedReads ordered, CancellationToken stopping)
 {
     private const string LastEventId = "Last-Event-ID";
 

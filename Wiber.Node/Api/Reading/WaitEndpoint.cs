@@ -1,5 +1,4 @@
 using System.Text;
-using Wiber.Client.Api;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Api.Limits;
@@ -8,7 +7,6 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
-using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Reading;
 
@@ -16,7 +14,7 @@ namespace Wiber.Node.Api.Reading;
 /// <c>POST /v1/wait?waitMs=</c>: one long poll for many reads. Like poll(2), it reports which reads are ready, and returns no messages.
 /// </summary>
 internal sealed class WaitEndpoint(
-    MessageBroker broker, AdmissionControl admission, NodeLimits limits, StallWatch stall, ReadGate gate,
+    MessageBroker broker, AdmissionControl admission, NodeLimits limits, ReplicaStallWatch stall, ReadGate gate,
     CancellationToken stopping)
 {
     /// <summary>Missing topics are polled, so that invented names cannot use up the node's limit of waiting readers.</summary>

@@ -1,11 +1,8 @@
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
-using MessageFilter = Wiber.Node.Broker.Reading.MessageFilter;
-using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Reading;
 
@@ -110,7 +107,7 @@ internal sealed class WaitedReads(MessageBroker broker, WaitedRead[] reads, Call
         {
             Topic = ReplyAddress.RepliesTopic,
             Partition = partition,
-            Filter = new MessageFilter { IsVisible = Collect },
+            Filter = new ReadFilter { IsVisible = Collect },
             MessagesMax = 1,
             BytesMax = 1,
         };

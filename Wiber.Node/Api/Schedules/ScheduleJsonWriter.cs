@@ -1,6 +1,4 @@
 using System.Text.Json;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Json;

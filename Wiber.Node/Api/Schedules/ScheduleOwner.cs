@@ -1,8 +1,8 @@
-using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker.Model;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Api.Schedules;
 

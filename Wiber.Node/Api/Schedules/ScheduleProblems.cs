@@ -20,13 +20,13 @@ internal static class ScheduleProblems
         StatusCodes.Status409Conflict,
         WiberErrorCodes.ScheduleExists,
         isVisible
-            ? $"schedule \"{name}\" exists with other settings; {Client.Api.Remedies.ReplaceSchedule}, or choose another name"
+            ? $"schedule \"{name}\" exists with other settings; {Remedies.ReplaceSchedule}, or choose another name"
             : $"the schedule name \"{name}\" is taken; choose another name"));
 
     public static ProblemException ExistsInOtherZone(string name, string stored, string requested) => new(new Problem(
         StatusCodes.Status409Conflict,
         WiberErrorCodes.ScheduleExists,
-        $"schedule \"{name}\" exists with the time zone {stored}, not {requested}; specify that time zone, or {Client.Api.Remedies.ReplaceSchedule}"));
+        $"schedule \"{name}\" exists with the time zone {stored}, not {requested}; specify that time zone, or {Remedies.ReplaceSchedule}"));
 
     public static ProblemException OwnerHasNoAccess(string name, string owner) => new(Problem.InvalidArgument(
         $"schedule \"{name}\" cannot run, because token \"{owner}\" has expired or may not publish to its topic; "

@@ -12,7 +12,6 @@ using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
-using MissedRuns = Wiber.Client.Api.MissedRuns;
 
 namespace Wiber.Node.Api.Schedules;
 
@@ -121,7 +120,7 @@ internal sealed class SchedulesEndpoint(
 
         var caller = Caller.Of(context.Request);
         StoredSchedule schedule = await RequireAsync(context);
-        TopicDescription topic = await topics.FindAsync(schedule.Definition.Topic, caller);
+        TopicMetadata topic = await topics.FindAsync(schedule.Definition.Topic, caller);
         var run = new EncodedBatch(
             ScheduledRun.Encode(schedule, topic.Config, Now.Us, ScheduledRun.OnRequest, runId, new KeyRouter(broker).Choose),
             schedule.Definition.OpenMessage().Payload.Length);
@@ -220,7 +219,7 @@ internal sealed class SchedulesEndpoint(
     {
         var caller = Caller.Of(context.Request);
         proposer.Validate(command, caller);
-        TopicDescription topic = await topics.FindAsync(command.Definition.Topic, caller);
+        TopicMetadata topic = await topics.FindAsync(command.Definition.Topic, caller);
         if (ScheduledRun.FindProblem(command.Definition, topic.Config) is { } problem)
         {
             throw new ProblemException(Problem.InvalidMessage(problem));

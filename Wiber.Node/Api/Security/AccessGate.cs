@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Compatibility.Seeds;
@@ -7,6 +6,8 @@ using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Quotas;
 using Wiber.Node.Api.Tokens;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Security;
 
@@ -77,7 +78,7 @@ internal sealed class AccessGate(RequestDelegate next, AdmissionControl admissio
     /// <summary>Over a limit, a connection serves one request for the status or metrics, which show the cause, and nothing else.</summary>
     private void AdmitConnection(HttpContext context, ClientAction action, Grant grant)
     {
-        if (context.Features.Get<ConnectedClient>() is not { } client)
+        if (context.Features.Get<ClientRecord>() is not { } client)
         {
             return;
         }
@@ -193,7 +194,7 @@ internal static class AccessProblems
 /// <param name="onRevoked">Called when the token that was shown is revoked.</param>
 /// <param name="client">Who shows it; null where nobody watches.</param>
 internal sealed class SessionAccess(
-    Authenticator? tokens, string howTo, Action onRevoked, ConnectedClient? client = null) : IDisposable
+    Authenticator? tokens, string howTo, Action onRevoked, ClientRecord? client = null) : IDisposable
 {
     private readonly Lock _gate = new();
     private volatile Grant? _grant;

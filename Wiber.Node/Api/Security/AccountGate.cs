@@ -1,7 +1,7 @@
-using Wiber.Client.Security;
-using Wiber.Client.Security.Accounts;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
+using Wiber.Platform.Security.Accounts;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Security;
 

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Node.Api.Security;
 

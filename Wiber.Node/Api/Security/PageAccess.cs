@@ -1,11 +1,8 @@
 using System.Net;
-using Wiber.Client.Api;
-using Wiber.Client.Reading;
-using Wiber.Client.Security;
-using Wiber.Client.Transport;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Node.Api.Security;
 

@@ -4,6 +4,7 @@ using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Replica;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Api.Tokens;
 
@@ -14,7 +15,7 @@ namespace Wiber.Node.Api.Tokens;
 /// <param name="audit">Logs rejected logins.</param>
 /// <param name="electionTimeoutMsMax">The longest election timeout.</param>
 internal sealed class Authenticator(
-    TokenStore store, TokenLoader loader, StallWatch stall, AuditLog audit, int electionTimeoutMsMax) : IAsyncDisposable
+    TokenStore store, TokenLoader loader, ReplicaStallWatch stall, AuditLog audit, int electionTimeoutMsMax) : IAsyncDisposable
 {
     private const int RecoveryDelayMsMin = 2_000;
 

@@ -1,5 +1,5 @@
-using Wiber.Client.Security;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Api.Tokens;
 

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Wiber.Client.Security;
 using Wiber.Node.Broker.Model;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Api.Tokens;
 

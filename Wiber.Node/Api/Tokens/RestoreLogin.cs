@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Api.Tokens;
 

@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;

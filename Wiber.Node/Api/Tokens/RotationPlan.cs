@@ -1,10 +1,9 @@
-using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Api.Tokens;
 

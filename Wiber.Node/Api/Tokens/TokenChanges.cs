@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;
@@ -12,7 +11,8 @@ using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Tokens;
 

@@ -1,10 +1,9 @@
-using Wiber.Client.Api;
-using Wiber.Client.Security;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Api.Tokens;
 

@@ -1,9 +1,7 @@
-using Wiber.Client.Api;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
-using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Topics;
 

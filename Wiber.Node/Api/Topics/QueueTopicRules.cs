@@ -1,8 +1,8 @@
 using Wiber.Node.Api.Admission;
+using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
-using Problem = Wiber.Node.Api.Problems.Problem;
 
 namespace Wiber.Node.Api.Topics;
 

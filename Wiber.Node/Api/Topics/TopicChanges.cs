@@ -1,6 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Consuming.Queues;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Reading;
@@ -11,8 +8,6 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Storage.Archive;
-using Problem = Wiber.Node.Api.Problems.Problem;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Topics;
 
@@ -32,11 +27,11 @@ internal sealed class TopicChanges(
 
     /// <summary>Makes a topic; gives it, and whether it is new.</summary>
     /// <exception cref="ProblemException">Refused, or not known.</exception>
-    public async Task<(TopicDescription Topic, bool IsNew)> CreateAsync(Caller caller, NewTopic wanted)
+    public async Task<(TopicMetadata Topic, bool IsNew)> CreateAsync(Caller caller, NewTopic wanted)
     {
         leadership.Require(caller.Request);
         TopicConfig config = TopicConfigReader.Merge(TopicDefaults.Of(wanted.Topic, settings.Topics.Partitions), wanted);
-        (TopicDescription? topic, bool isNew) =
+        (TopicMetadata? topic, bool isNew) =
             await CreateAsync(caller, new CreateTopic(wanted.Topic, config), isDryRun: false, CancellationToken.None);
         return isNew || topic!.Config with { Kafka = config.Kafka } == config
             ? (topic!, isNew)
@@ -45,7 +40,7 @@ internal sealed class TopicChanges(
 
     /// <summary>Creates a topic unless it exists. A dry run performs the same checks, and returns null for a new topic.</summary>
     /// <exception cref="ProblemException">The command was rejected, or its outcome is unknown.</exception>
-    public async Task<(TopicDescription? Topic, bool IsNew)> CreateAsync(
+    public async Task<(TopicMetadata? Topic, bool IsNew)> CreateAsync(
         Caller caller, CreateTopic command, bool isDryRun, CancellationToken aborted)
     {
         leadership.Require(caller.Request);
@@ -53,7 +48,7 @@ internal sealed class TopicChanges(
         {
             await gate.ConfirmAsync(aborted);
             proposer.Validate(command, caller);
-            TopicDescription? known = broker.FindTopic(command.Name);
+            TopicMetadata? known = broker.FindTopic(command.Name);
             return (known, known is null);
         }
 
@@ -65,20 +60,20 @@ internal sealed class TopicChanges(
 
     /// <summary>Alters a topic; what is null in the changes stays as it is.</summary>
     /// <exception cref="ProblemException">Refused, or not known.</exception>
-    public Task<TopicDescription> AlterAsync(Caller caller, string topic, TopicSettings changes, CancellationToken aborted) =>
+    public Task<TopicMetadata> AlterAsync(Caller caller, string topic, TopicSettings changes, CancellationToken aborted) =>
         AlterAsync(caller, topic, config => TopicConfigReader.Merge(config, changes), isDryRun: false, aborted);
 
     /// <summary>Alters a topic. A dry run performs the same checks, and returns the unchanged topic.</summary>
     /// <exception cref="ProblemException">The command was rejected, or its outcome is unknown.</exception>
-    public Task<TopicDescription> AlterAsync(
+    public Task<TopicMetadata> AlterAsync(
         Caller caller, string topic, Func<TopicConfig, TopicConfig> change, bool isDryRun, CancellationToken aborted)
     {
         leadership.Require(caller.Request);
         return RunExclusiveAsync(ApplyAsync, aborted);
 
-        async Task<TopicDescription> ApplyAsync()
+        async Task<TopicMetadata> ApplyAsync()
         {
-            TopicDescription known = broker.FindTopic(topic) ?? throw new ProblemException(Problem.UnknownTopic(topic));
+            TopicMetadata known = broker.FindTopic(topic) ?? throw new ProblemException(Problem.UnknownTopic(topic));
             var command = new AlterTopic(topic, change(known.Config));
             if (isDryRun)
             {
@@ -133,7 +128,7 @@ internal sealed class TopicChanges(
     {
         leadership.Require(caller.Request);
         using IDisposable? held = await HoldDelaysAsync(topic, aborted);
-        TopicDescription known = await FindAsync(topic, aborted);
+        TopicMetadata known = await FindAsync(topic, aborted);
         if (known.Partitions.Any(partition => partition.UnstableCount > 0))
         {
             throw new ProblemException(Problem.NotReady(
@@ -163,7 +158,7 @@ internal sealed class TopicChanges(
     public async Task DeleteMessageAsync(HttpContext context, string topic, int partition, long offset)
     {
         leadership.Require(context.Request);
-        TopicDescription known = await FindAsync(topic, context.RequestAborted);
+        TopicMetadata known = await FindAsync(topic, context.RequestAborted);
 
         using IDisposable? held = await HoldDelaysAsync(topic, context.RequestAborted);
         if (held is not null && !Exists(topic, partition, offset))
@@ -204,7 +199,7 @@ internal sealed class TopicChanges(
         topic == PlannedDelivery.WaitingTopic ? await delays.HoldAsync(aborted) : null;
 
     /// <summary>The topic as of everything that was acknowledged so far.</summary>
-    private async Task<TopicDescription> FindAsync(string topic, CancellationToken aborted)
+    private async Task<TopicMetadata> FindAsync(string topic, CancellationToken aborted)
     {
         gate.RequireState();
         await gate.ConfirmAsync(aborted);

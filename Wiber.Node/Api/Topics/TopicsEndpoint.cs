@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
@@ -11,9 +10,6 @@ using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
-using PartitionDescription = Wiber.Node.Broker.Model.PartitionDescription;
-using Problem = Wiber.Node.Api.Problems.Problem;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Api.Topics;
 
@@ -39,7 +35,7 @@ internal sealed class TopicsEndpoint(
         await gate.PassReadAsync(context);
         await gate.RequireCompleteListAsync(context.RequestAborted);
         var caller = Caller.Of(context.Request);
-        TopicDescription[] topics = [.. broker.ListTopics()
+        TopicMetadata[] topics = [.. broker.ListTopics()
             .Where(each => caller.May(ClientAction.DescribeTopic, each.Name)).OrderBy(each => each.Name, StringComparer.Ordinal)];
         await JsonAnswer.WriteAsync(context.Response, new TopicList { Topics = Describe(topics, caller) }, WiberJsonContext.Default.TopicList);
     }
@@ -54,7 +50,7 @@ internal sealed class TopicsEndpoint(
             await gate.ConfirmAbsenceAsync(context.RequestAborted);
         }
 
-        TopicDescription topic = broker.FindTopic(name) ?? throw new ProblemException(Problem.UnknownTopic(name));
+        TopicMetadata topic = broker.FindTopic(name) ?? throw new ProblemException(Problem.UnknownTopic(name));
         await RespondAsync(context, topic);
     }
 
@@ -65,7 +61,7 @@ internal sealed class TopicsEndpoint(
         bool hasSettings = wanted != new NewTopic { Topic = wanted.Topic };
         admission.Require(new Operation(caller, hasSettings ? ClientAction.CreateTopic : ClientAction.AutoCreateTopic, wanted.Topic));
         CompactionSettings.RequireEffective(TopicConfig.Default, wanted);
-        (TopicDescription topic, bool isNew) = await changes.CreateAsync(caller, wanted);
+        (TopicMetadata topic, bool isNew) = await changes.CreateAsync(caller, wanted);
         context.Response.StatusCode = isNew ? StatusCodes.Status201Created : StatusCodes.Status200OK;
         await RespondAsync(context, topic);
     }
@@ -79,7 +75,7 @@ internal sealed class TopicsEndpoint(
             CompactionSettings.RequireEffective(known.Config, wanted);
         }
 
-        TopicDescription topic = await changes.AlterAsync(Caller.Of(context.Request), name, wanted, context.RequestAborted);
+        TopicMetadata topic = await changes.AlterAsync(Caller.Of(context.Request), name, wanted, context.RequestAborted);
         await RespondAsync(context, topic);
     }
 
@@ -109,17 +105,17 @@ internal sealed class TopicsEndpoint(
         + $"\"messageBytesMax\"?, \"acks\"?, \"cleanupPolicy\"?, \"tombstoneRetentionMs\"?, \"compactionLagMs\"?, "
         + "\"keyHash\"?, \"deleteFinished\"?}, where ? marks an optional field");
 
-    private Task RespondAsync(HttpContext context, TopicDescription topic) => JsonAnswer.WriteAsync(
+    private Task RespondAsync(HttpContext context, TopicMetadata topic) => JsonAnswer.WriteAsync(
         context.Response, Describe([topic], Caller.Of(context.Request))[0], WiberJsonContext.Default.TopicDescription);
 
-    private Client.Api.TopicDescription[] Describe(TopicDescription[] topics, Caller caller)
+    private TopicDescription[] Describe(TopicMetadata[] topics, Caller caller)
     {
         Dictionary<int, TopicHold> holds = broker.FindHolds(topics, group => caller.May(ClientAction.DescribeGroup, group));
         IReadOnlyDictionary<int, SpaceUsage> spaces = usage.Topics;
         return [.. topics.Select(topic => Describe(topic, spaces.GetValueOrDefault(topic.Number), holds.GetValueOrDefault(topic.Number)))];
     }
 
-    private Client.Api.TopicDescription Describe(TopicDescription topic, SpaceUsage space, TopicHold hold)
+    private TopicDescription Describe(TopicMetadata topic, SpaceUsage space, TopicHold hold)
     {
         TopicConfig config = topic.Config;
         var kafkaConfigs = config.Kafka.All.Where(each => !Kafka.TopicSetting.IsNative(each.Name)).ToDictionary(each => each.Name, each => each.Value);
@@ -148,7 +144,7 @@ internal sealed class TopicsEndpoint(
         };
     }
 
-    private static Client.Api.PartitionDescription Describe(PartitionDescription partition) => new()
+    private static PartitionDescription Describe(PartitionMetadata partition) => new()
     {
         Partition = partition.Partition,
         FirstOffset = partition.FirstOffset,

@@ -1,6 +1,4 @@
 using System.Globalization;
-using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Json;
@@ -15,7 +13,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
-using Problem = Wiber.Node.Api.Problems.Problem;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Transactions;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using Wiber.Client.Messages;
 using Wiber.Node.Metrics;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Watching;
 

@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;

@@ -16,7 +16,7 @@ internal sealed class ArchiveCleaner(ArchiverParts parts, RangeRewriter rewriter
     /// <summary>A file is rewritten if at least one part in this many belongs to deleted topics.</summary>
     private const int DeletedTopicDivisor = 8;
 
-    private readonly Backoff _backoff = new(parts.Options.BackoffMs);
+    private readonly ArchiveBackoff _backoff = new(parts.Options.BackoffMs);
     private Dictionary<ArchiveFile, (long LiveBytes, long SinceMs)> _unchanged = [];
     private volatile ArchiveUsage _usage = ArchiveUsage.Empty;
     private ArchiveView? _measuredView;

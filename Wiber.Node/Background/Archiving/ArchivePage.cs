@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
-using Wiber.Client;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Background.Archiving;
 

@@ -17,9 +17,9 @@ internal sealed class ArchiveRepair(ArchiverParts parts, RangeRewriter rewriter)
 
     private const long ScrubPauseMsMin = 10_000;
 
-    private readonly Backoff _catchUpBackoff = new(parts.Options.BackoffMs);
-    private readonly Backoff _repairBackoff = new(parts.Options.BackoffMs);
-    private readonly Backoff _staleBackoff = new(parts.Options.BackoffMs);
+    private readonly ArchiveBackoff _catchUpBackoff = new(parts.Options.BackoffMs);
+    private readonly ArchiveBackoff _repairBackoff = new(parts.Options.BackoffMs);
+    private readonly ArchiveBackoff _staleBackoff = new(parts.Options.BackoffMs);
     private readonly Queue<ArchiveFile> _unverified = new();
     private readonly ReadRetries _fileReads = new();
     private readonly ReadRetries _checkpointReads = new();

@@ -67,7 +67,7 @@ internal sealed record ArchiveOptions
 }
 
 /// <summary>Exponential backoff for one kind of work.</summary>
-internal sealed class Backoff(long firstMs)
+internal sealed class ArchiveBackoff(long firstMs)
 {
     private const int DoublingsMax = 6;
 

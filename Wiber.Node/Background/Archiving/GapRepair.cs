@@ -11,7 +11,7 @@ namespace Wiber.Node.Background.Archiving;
 /// </summary>
 internal sealed class GapRepair(ArchiverParts parts, RangeRewriter rewriter)
 {
-    private readonly Backoff _backoff = new(parts.Options.BackoffMs);
+    private readonly ArchiveBackoff _backoff = new(parts.Options.BackoffMs);
     private int _failures;
     private bool _hasFetched;
     private bool _hasNewGap;

@@ -11,7 +11,7 @@ internal sealed class LogArchiver(ArchiverParts parts, RangeRewriter rewriter)
     /// <summary>A segment is archived without waiting if at most one part in this many is live.</summary>
     private const int NearlyDeadDivisor = 8;
 
-    private readonly Backoff _backoff = new(parts.Options.BackoffMs);
+    private readonly ArchiveBackoff _backoff = new(parts.Options.BackoffMs);
 
     // Both run several times a second, and a plan scans the partitions four times or more.
     private readonly ScanPacer _planPacer = new(ScanPacer.ObjectsPerSecond / 2);

@@ -16,8 +16,8 @@ internal sealed class LogRelease(ArchiverParts parts)
     /// <summary>Checkpoints that free less than their own size are written at no more than this average rate, about 4 MB/s.</summary>
     private const int EarlyBytesPerMs = 4_000;
 
-    private readonly Backoff _backoff = new(parts.Options.BackoffMs);
-    private readonly Backoff _spaceBackoff = new(parts.Options.BackoffMs);
+    private readonly ArchiveBackoff _backoff = new(parts.Options.BackoffMs);
+    private readonly ArchiveBackoff _spaceBackoff = new(parts.Options.BackoffMs);
     private readonly RetryLog _retries = new("writing the checkpoint", parts.Logger);
     private LogIndex? _versionAppliedAt = parts.Broker.HasArchive ? parts.Broker.AppliedIndex : null;
     private long _earlyAtMs = long.MinValue;

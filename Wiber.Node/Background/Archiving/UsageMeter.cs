@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;

@@ -1,8 +1,8 @@
-using Wiber.Client.Backups;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Platform.Backups;
 
 namespace Wiber.Node.Background.Backups;
 

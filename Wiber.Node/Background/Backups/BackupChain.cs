@@ -1,6 +1,6 @@
-using Wiber.Client.Backups;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Platform.Backups;
 
 namespace Wiber.Node.Background.Backups;
 

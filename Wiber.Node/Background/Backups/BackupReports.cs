@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Wiber.Client.Files;
+using Wiber.Platform.Files;
 
 namespace Wiber.Node.Background.Backups;
 

@@ -8,6 +8,7 @@ using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Platform.Backups;
 
 namespace Wiber.Node.Background.Backups;
 

@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using Wiber.Client;
-using Wiber.Client.Backups;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Background.Backups;
 

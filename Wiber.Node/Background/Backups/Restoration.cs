@@ -1,6 +1,4 @@
 using System.Globalization;
-using Wiber.Client.Backups;
-using Wiber.Client.Files;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateStore;
@@ -8,6 +6,8 @@ using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Files;
 
 namespace Wiber.Node.Background.Backups;
 
@@ -104,7 +104,7 @@ internal sealed class Restoration(BackupFile backup, LogStoreOptions options, st
 
     private void AdoptState(BackupManifest manifest)
     {
-        var applied = new LogHash(
+        var applied = new RollingHash(
             new Node.Raft.LogIndex(manifest.StateIndex),
             ulong.Parse(manifest.StateHash, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture));
         try

@@ -1,6 +1,6 @@
-using Wiber.Client.Backups;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Platform.Backups;
 
 namespace Wiber.Node.Background.Backups;
 

@@ -1,5 +1,5 @@
-using Wiber.Client.Processes;
 using Wiber.Node.Storage;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.Node.Background.Bootstrap;
 

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using Wiber.Client.Configuration;
-using Wiber.Client.Services;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Platform.Files;
 
 namespace Wiber.Node.Background.Bootstrap;
 

@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 

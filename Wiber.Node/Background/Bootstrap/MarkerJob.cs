@@ -1,7 +1,7 @@
-using Wiber.Client.Services;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Platform.Files;
 
 namespace Wiber.Node.Background.Bootstrap;
 

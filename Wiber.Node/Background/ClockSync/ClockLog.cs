@@ -74,7 +74,7 @@ internal sealed class ClockLog(string self, ILogger logger)
 
     private void WriteOutside(ClockStatus status)
     {
-        foreach (Client.Api.PeerClock peer in status.Peers)
+        foreach (PeerClock peer in status.Peers)
         {
             if (peer.Liar && _outside.Add(peer.Node))
             {

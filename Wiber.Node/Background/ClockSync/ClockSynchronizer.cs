@@ -205,10 +205,10 @@ internal sealed class ClockSynchronizer : IBackgroundTask, IAsyncDisposable
 
     private IEnumerable<Member> Others() => _peers.Members.Members.Where(member => member.Id != _self);
 
-    private ClusterView View()
+    private ClockGroup View()
     {
         RoleChange? role = _role?.Value;
-        return new ClusterView(
+        return new ClockGroup(
             role?.Role == Role.Leader,
             role?.Term.Value ?? 0,
             [.. _peers.Members.Voters.Select(voter => voter.Value)])

@@ -38,7 +38,7 @@ internal sealed class ConsumerWatch(ConsumerGroups groups, Func<IEnumerable<Stor
 
     public IEnumerable<ProposalBatch> Run(long nowMs)
     {
-        GroupSummary[] running = [.. groups.Summarize(groups.ListActive().Union(groups.ListQueues())).Where(group => !group.IsPaused)];
+        GroupListing[] running = [.. groups.Summarize(groups.ListActive().Union(groups.ListQueues())).Where(group => !group.IsPaused)];
         Absence[] absences =
         [
             .. running.Where(group => group.MemberCount == 0 && HasJobs(group.Name))
@@ -48,7 +48,7 @@ internal sealed class ConsumerWatch(ConsumerGroups groups, Func<IEnumerable<Stor
         HashSet<string>? awaited = null;
         _unattended = [.. absences.Where(IsOverdue).Select(each => each.Queue)];
         IEnumerable<string> kafka = running.Where(group => group.Kind == GroupKind.Kafka).Select(group => group.Name).Union(_kafka.Watched);
-        _stalled = _kafka.FindStalled(kafka.Select(groups.DescribeGroup).OfType<GroupDescription>(), nowMs);
+        _stalled = _kafka.FindStalled(kafka.Select(groups.DescribeGroup).OfType<GroupMetadata>(), nowMs);
         _stuck = [.. running.Where(group => group is { IsFailing: true, Kind: not GroupKind.Queue }).Select(group => group.Name).Union(_stalled)];
         ScannedCount = running.Sum(group => 1 + group.OffsetCount);
         return [];

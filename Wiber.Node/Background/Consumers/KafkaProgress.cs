@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 
@@ -18,10 +17,10 @@ internal sealed class KafkaProgress
     /// <summary>The groups to check even without members, because a consumer that crashes at a message is away until it restarts.</summary>
     public IEnumerable<string> Watched => _positions.Keys.Select(position => position.Group);
 
-    public string[] FindStalled(IEnumerable<GroupDescription> groups, long nowMs)
+    public string[] FindStalled(IEnumerable<GroupMetadata> groups, long nowMs)
     {
         Dictionary<Position, (long FirstMs, long LastMs)> positions = [];
-        foreach (GroupDescription group in groups.Where(each => each.Kind == GroupKind.Kafka))
+        foreach (GroupMetadata group in groups.Where(each => each.Kind == GroupKind.Kafka))
         {
             foreach (GroupPartitionDescription partition in group.Partitions.Where(each => each.Committed is not null && each.Lag > each.Blocked))
             {

@@ -1,9 +1,8 @@
-using Wiber.Client.Api;
 using Wiber.Node.Background.Legacy;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Background.Delays;
 
@@ -44,7 +43,7 @@ internal sealed class DelaySchedule(MessageBroker broker, DelayTally? tally = nu
     /// <summary>Takes in what came since the last time.</summary>
     public void TakeIn()
     {
-        TopicDescription? topic = broker.FindTopic(PlannedDelivery.WaitingTopic);
+        TopicMetadata? topic = broker.FindTopic(PlannedDelivery.WaitingTopic);
         if (topic?.Number != _topicNumber)
         {
             (_topicNumber, _nextOffset) = (topic?.Number, 0);
@@ -114,7 +113,7 @@ internal sealed class DelaySchedule(MessageBroker broker, DelayTally? tally = nu
     public List<DuePlace> TakeOrphans()
     {
         List<DuePlace> taken = [];
-        TopicDescription? topic = broker.FindTopic(PlannedDelivery.WaitingTopic);
+        TopicMetadata? topic = broker.FindTopic(PlannedDelivery.WaitingTopic);
         while (taken.Count < PageMessagesMax && _orphans.TryDequeue(out _, out (long, long Offset) first))
         {
             if (topic is not null && topic.Number == _topicNumber && IsWaiting(topic, first.Offset))
@@ -155,10 +154,10 @@ internal sealed class DelaySchedule(MessageBroker broker, DelayTally? tally = nu
         _orphans.EnqueueRange(all.Where(each => !_targets.Contains(each.Target)).Select(each => (NoTarget, (0L, each.Place.Offset))));
     }
 
-    private bool IsWaiting(TopicDescription topic, long offset) =>
+    private bool IsWaiting(TopicMetadata topic, long offset) =>
         offset >= topic.Partitions[0].FirstOffset && !broker.IsDeleted(topic.Name, topic.Number, 0, offset);
 
-    private void RemoveGone(PriorityQueue<int, (long DueUs, long Offset)> queue, TopicDescription topic)
+    private void RemoveGone(PriorityQueue<int, (long DueUs, long Offset)> queue, TopicMetadata topic)
     {
         (int, (long, long))[] left = [.. queue.UnorderedItems.Where(each => IsWaiting(topic, each.Priority.Offset))];
         queue.Clear();

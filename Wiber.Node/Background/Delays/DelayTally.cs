@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Wiber.Client.Api;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 

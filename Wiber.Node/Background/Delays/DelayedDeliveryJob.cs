@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;

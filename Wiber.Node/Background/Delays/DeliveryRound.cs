@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
@@ -8,7 +7,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Background.Delays;
 
@@ -26,7 +25,7 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
     private const int PageBytesMax = 64 * 1024;
 
     private readonly Dictionary<(string Topic, int Partition), DeliveryPart> _parts = [];
-    private readonly Dictionary<string, TopicDescription?> _topics = [];
+    private readonly Dictionary<string, TopicMetadata?> _topics = [];
     private readonly KeyRouter _keys = new(broker);
     private readonly KeyRules _keyRules = new(broker);
     private ReadResult? _page;
@@ -122,9 +121,9 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
         return found.Entry is null ? null : found;
     }
 
-    private TopicDescription? FindTopic(string name)
+    private TopicMetadata? FindTopic(string name)
     {
-        if (!_topics.TryGetValue(name, out TopicDescription? topic))
+        if (!_topics.TryGetValue(name, out TopicMetadata? topic))
         {
             topic = broker.FindTopic(name);
             _topics.Add(name, topic);
@@ -133,7 +132,7 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
         return topic;
     }
 
-    private DeliveryPart FindPart(TopicDescription topic, int? chosen, in MessageView message, long offset)
+    private DeliveryPart FindPart(TopicMetadata topic, int? chosen, in MessageView message, long offset)
     {
         int partitions = topic.Partitions.Count;
         int partition = chosen ?? (message.Has(MessageFields.Key)
@@ -151,7 +150,7 @@ internal sealed class DeliveryRound(MessageBroker broker, DelaySchedule schedule
 }
 
 /// <summary>Messages that are due for one partition.</summary>
-internal sealed class DeliveryPart(TopicDescription topic)
+internal sealed class DeliveryPart(TopicMetadata topic)
 {
     public MessageBatchWriter Batch { get; } = new();
 

@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Node.Background.DiskSpace;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Commands;
@@ -7,7 +6,6 @@ using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Background.Delays;
 
@@ -39,7 +37,7 @@ internal sealed class DueSchedules(WriteContext writes, DiskBudget disk, Func<Sc
             .Where(schedule => writes.Keys.FindObstacle(schedule.Definition.Topic, schedule.Definition.OpenMessage()) is null)
             .Chunk(RunsPerBatch))
         {
-            (Proposal Entry, TopicDescription? Topic)[] planned = Array.ConvertAll(chunk, schedule => Plan(schedule, now));
+            (Proposal Entry, TopicMetadata? Topic)[] planned = Array.ConvertAll(chunk, schedule => Plan(schedule, now));
             if (disk.Take(planned.Sum(each => (long)each.Entry.Record.Length)) is not null)
             {
                 continue;
@@ -59,13 +57,13 @@ internal sealed class DueSchedules(WriteContext writes, DiskBudget disk, Func<Sc
         }
     }
 
-    private static (Proposal, TopicDescription?) Encode(BrokerCommand command) => (Proposal.Of(EntryKind.Command, command.Encode()), null);
+    private static (Proposal, TopicMetadata?) Encode(BrokerCommand command) => (Proposal.Of(EntryKind.Command, command.Encode()), null);
 
-    private static (Proposal, TopicDescription?) Encode(StoredSchedule schedule, ScheduleState state, long nextUs) =>
+    private static (Proposal, TopicMetadata?) Encode(StoredSchedule schedule, ScheduleState state, long nextUs) =>
         Encode(new PlanSchedule(schedule.Name, schedule.Version, state, nextUs));
 
     /// <summary>Returns a run with its topic, or a command.</summary>
-    private (Proposal, TopicDescription?) Plan(StoredSchedule schedule, CalendarTime now)
+    private (Proposal, TopicMetadata?) Plan(StoredSchedule schedule, CalendarTime now)
     {
         ScheduleDefinition definition = schedule.Definition;
         if (Broker.FindDestination(definition.Topic) is not { Config: var config } topic)
@@ -112,7 +110,7 @@ internal sealed class DueSchedules(WriteContext writes, DiskBudget disk, Func<Sc
             : (ScheduledRun.Encode(schedule, config, dueUs, nextUs, choose: new KeyRouter(Broker).Choose), topic);
     }
 
-    private (Proposal, TopicDescription?) Fail(StoredSchedule schedule, string problem)
+    private (Proposal, TopicMetadata?) Fail(StoredSchedule schedule, string problem)
     {
         logger.LogWarning("SCHEDULE -> pausing {Name}: {Problem}", schedule.Name, problem);
         return Encode(schedule, ScheduleState.Failed, schedule.NextUs);

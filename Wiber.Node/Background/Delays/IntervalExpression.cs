@@ -4,7 +4,7 @@ using NodaTime;
 using NodaTime.Text;
 using NodaTime.TimeZones;
 using Wiber.Node.Broker.Model;
-using Quantity = Wiber.Client.Text.Quantity;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Node.Background.Delays;
 

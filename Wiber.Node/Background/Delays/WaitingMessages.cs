@@ -1,8 +1,7 @@
-using Wiber.Client.Api;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Background.Delays;
 
@@ -11,7 +10,7 @@ namespace Wiber.Node.Background.Delays;
 /// </summary>
 internal sealed class WaitingMessages(MessageBroker broker)
 {
-    private TopicDescription? Topic => broker.FindTopic(PlannedDelivery.WaitingTopic);
+    private TopicMetadata? Topic => broker.FindTopic(PlannedDelivery.WaitingTopic);
 
     /// <summary>Whether a completed <see cref="PlanRemoval"/> is known to have removed all of its messages.</summary>
     public static bool IsRemoved(ProposalBatch removal) => removal.Results.All(result => result.Outcome?.Status

@@ -1,15 +1,12 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
-using MessageFilter = Wiber.Node.Broker.Reading.MessageFilter;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Background.Jobs;
 
@@ -123,7 +120,7 @@ internal sealed class DeadLetterWrite(MessageBroker broker, FailedMessage failed
             var read = new TopicRead
             {
                 Topic = topic,
-                Filter = new MessageFilter { Id = Encoding.UTF8.GetBytes(IdOf(time)) },
+                Filter = new ReadFilter { Id = Encoding.UTF8.GetBytes(IdOf(time)) },
                 MessagesMax = 1,
                 BytesMax = 1,
             };
@@ -150,7 +147,7 @@ internal sealed class DeadLetterWrite(MessageBroker broker, FailedMessage failed
         return $"dead:{group}:{position}{(time == 1 ? "" : $":{Text(time)}")}{history}";
     }
 
-    private (QueueStep.Publish Step, string? Rejection) Encode(TopicDescription topic, StoredMessage stored, int time)
+    private (QueueStep.Publish Step, string? Rejection) Encode(TopicMetadata topic, StoredMessage stored, int time)
     {
         MessageView message = stored.Open();
         List<MessageHeader> headers = [.. message.Headers.ToArray()];

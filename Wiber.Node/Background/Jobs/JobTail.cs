@@ -1,5 +1,3 @@
-using Wiber.Client.Api.Groups;
-
 namespace Wiber.Node.Background.Jobs;
 
 /// <summary>The latest lines of a followed job. Immutable.</summary>

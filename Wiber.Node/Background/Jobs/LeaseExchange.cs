@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
@@ -239,7 +237,7 @@ internal sealed class LeaseExchange
         StoredMessage?[] messages = _broker.ReadJobs(topic, outcome.Jobs);
         var removed = new List<JobResult>();
         var exhausted = new List<FailedMessage>();
-        foreach ((LeasedJob job, StoredMessage? message) in outcome.Jobs.Zip(messages))
+        foreach ((LeaseItem job, StoredMessage? message) in outcome.Jobs.Zip(messages))
         {
             if (message is null)
             {

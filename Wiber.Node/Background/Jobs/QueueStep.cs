@@ -6,6 +6,7 @@ using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Background.Jobs;
 
@@ -40,7 +41,7 @@ internal abstract record QueueStep
     /// <summary>Like <see cref="CheckTopic"/>, and creates a missing topic with one partition.</summary>
     public sealed record OpenTopic(string Name, WriteKind Kind) : Store(Kind)
     {
-        public TopicDescription? Topic { get; set; }
+        public TopicMetadata? Topic { get; set; }
 
         /// <summary>The stored bytes of the topic's owner, or null if it has no quota.</summary>
         public (long Used, long Max)? Quota { get; set; }
@@ -54,14 +55,14 @@ internal abstract record QueueStep
         /// <param name="partition">The partition.</param>
         /// <param name="kind">What the messages are.</param>
         /// <param name="chosenOutOf">The partition count, if it has determined the partition.</param>
-        public Publish(TopicDescription topic, int partition, WriteKind kind, int chosenOutOf = 0)
+        public Publish(TopicMetadata topic, int partition, WriteKind kind, int chosenOutOf = 0)
             : base(kind)
         {
             Topic = topic;
             Batch.Begin(topic.Name, partition, chosenOutOf: chosenOutOf);
         }
 
-        public TopicDescription Topic { get; }
+        public TopicMetadata Topic { get; }
 
         public MessageBatchWriter Batch { get; } = new(LogRecordHeader.Bytes);
 

@@ -1,6 +1,4 @@
 using System.Text.Json;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs;

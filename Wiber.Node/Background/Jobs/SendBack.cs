@@ -1,5 +1,4 @@
 using System.Text;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -7,7 +6,6 @@ using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Node.Background.Jobs;
 
@@ -56,7 +54,7 @@ internal sealed class SendBack(MessageBroker broker, string queue, Func<string?,
         return new Copy(job.Id, link, Encode(letter, topic, job.Id.Partition.Partition));
     }
 
-    private QueueStep Encode(StoredMessage letter, TopicDescription topic, int partition)
+    private QueueStep Encode(StoredMessage letter, TopicMetadata topic, int partition)
     {
         MessageView message = letter.Open();
         string? id = DeadLetter.CreateRepublishedId(

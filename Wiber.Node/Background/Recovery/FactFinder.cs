@@ -1,9 +1,9 @@
-using Wiber.Client.Processes;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Repair;
 using Wiber.Node.Storage.Space;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.Node.Background.Recovery;
 
@@ -39,7 +39,7 @@ internal sealed class FactFinder(RecoveryParts parts)
     }
 
     /// <summary>Decides on a fault. An operator's acceptance counts only for the loss that the rule would otherwise wait for.</summary>
-    public Decision Decide(Fault? fault, PeerLog self, long nowMs)
+    public Decision Decide(DataFault? fault, PeerLog self, long nowMs)
     {
         RecoveryFacts facts = Collect(fault, self, nowMs);
         RecoveryAction action = RecoveryRule.Decide(facts);
@@ -103,18 +103,18 @@ internal sealed class FactFinder(RecoveryParts parts)
     private List<LogEntry> ReadEntries(PeerLogRequest request) =>
         request.Checksum is { } checksum ? IntactEntries.Read(parts.Disk, PeerProtocol.Group, request.After, request.At, checksum) : [];
 
-    private RecoveryFacts Collect(Fault? fault, PeerLog self, long nowMs)
+    private RecoveryFacts Collect(DataFault? fault, PeerLog self, long nowMs)
     {
         _unreadableSinceMs = fault is { IsUnreadable: true } ? _unreadableSinceMs ?? nowMs : null;
         Survey survey = fault switch
         {
-            null or Fault.Conflict => new Survey(self, [], []),
-            Fault.Entries entries => Survey(self, entries.Gap.Through),
-            Fault.LogStart start => Survey(self, start.Previous),
+            null or DataFault.Conflict => new Survey(self, [], []),
+            DataFault.Entries entries => Survey(self, entries.Gap.Through),
+            DataFault.LogStart start => Survey(self, start.Previous),
             _ => Survey(self, LogIndex.Zero),
         };
         var facts = new RecoveryFacts(fault, survey) { FaultMs = (nowMs - _unreadableSinceMs) ?? 0 };
-        return fault is Fault.Entries { Gap: var gap } ? Fetch(gap, facts) : facts;
+        return fault is DataFault.Entries { Gap: var gap } ? Fetch(gap, facts) : facts;
     }
 
     /// <summary>Fetches backwards, so that each entry is verified on arrival, and each can come from another node.</summary>

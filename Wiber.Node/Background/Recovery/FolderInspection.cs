@@ -21,7 +21,7 @@ internal sealed class FolderInspection
     {
         _disk = disk;
         ConflictMark? conflict = ConflictMark.Read(disk);
-        Fault = conflict is null ? null : new Fault.Conflict(conflict, conflict.ToException(disk).Message);
+        Fault = conflict is null ? null : new DataFault.Conflict(conflict, conflict.ToException(disk).Message);
         ulong? number = Read<ulong?>(() => ReadIdentity(options), LostIdentity) ?? CommitMark.ReadDiskNumber(disk);
         OwnerStamp.VerifyAll(disk, number ?? 0);
         Term? term = Read<Term?>(ReadTerm, LostVote);
@@ -33,10 +33,10 @@ internal sealed class FolderInspection
         }
 
         PlacedMembership? first = Read(
-            () => ReadMembers(log), cause => new Fault.LogStart(log.PreviousIndex, log.Previous, cause) { MembershipIndex = log.FirstMembership });
+            () => ReadMembers(log), cause => new DataFault.LogStart(log.PreviousIndex, log.Previous, cause) { MembershipIndex = log.FirstMembership });
         InspectLog(log, applied, LogIndex.Max(applied, CommitMark.Read(disk, number)));
-        Read(ReadSnapshot, cause => new Fault.Dispensable(StorageLayout.ReceivedSnapshot, cause));
-        LogIndex archived = Read(ReadManifest, cause => new Fault.Manifest(cause));
+        Read(ReadSnapshot, cause => new DataFault.Dispensable(StorageLayout.ReceivedSnapshot, cause));
+        LogIndex archived = Read(ReadManifest, cause => new DataFault.Manifest(cause));
 
         var id = new NodeId(options.NodeId.Value, number ?? 0);
         PlacedMembership members = log.Membership ?? first ?? NoMembers;
@@ -44,13 +44,13 @@ internal sealed class FolderInspection
         // The mark of a restore matters only until the node has bootstrapped its cluster.
         Read(
             () => RestoredMark.Read(disk),
-            cause => members.Membership.Find(id) is null ? Unusable(cause) : new Fault.Dispensable(StorageLayout.Restored, cause));
+            cause => members.Membership.Find(id) is null ? Unusable(cause) : new DataFault.Dispensable(StorageLayout.Restored, cause));
         var report = new PeerLog(options.ClusterName, id, members);
 
         // The entries of a conflicting history say nothing about the one that the other nodes continue.
         Report = conflict is not null ? report : report with
         {
-            Traits = PeerTraits.Recovering | (members.Membership.IsVoter(id) && Fault is not Fault.Unusable ? PeerTraits.Electable : 0),
+            Traits = PeerTraits.Recovering | (members.Membership.IsVoter(id) && Fault is not DataFault.Unusable ? PeerTraits.Electable : 0),
             Start = log.Previous is { } start && (first is not null || start == LogLink.Start) ? new LogReset(start, first ?? NoMembers) : null,
             Term = term ?? log.Newest.Term,
             End = log.Intact,
@@ -61,30 +61,30 @@ internal sealed class FolderInspection
     }
 
     /// <summary>Null if the node can open the folder.</summary>
-    public Fault? Fault { get; private set; }
+    public DataFault? Fault { get; private set; }
 
     public PeerLog Report { get; }
 
-    private static Fault Unusable(string cause) => new Fault.Unusable(cause);
+    private static DataFault Unusable(string cause) => new DataFault.Unusable(cause);
 
-    private Fault LostIdentity(string cause) => CorruptFolder.IsUnfinished(_disk) ? Unusable(cause) : new Fault.Identity(cause);
+    private DataFault LostIdentity(string cause) => CorruptFolder.IsUnfinished(_disk) ? Unusable(cause) : new DataFault.Identity(cause);
 
-    private Fault LostVote(string cause) => CorruptFolder.IsUnfinished(_disk) ? Unusable(cause) : new Fault.Vote(cause);
+    private DataFault LostVote(string cause) => CorruptFolder.IsUnfinished(_disk) ? Unusable(cause) : new DataFault.Vote(cause);
 
     private void InspectLog(ClosedLog log, LogIndex applied, LogIndex synced)
     {
         if (log.Previous is null)
         {
             string cause = $"{_disk.Root}/{StorageLayout.LogFolder}: corrupt: the first segment is missing, or its header is invalid";
-            Fault ??= new Fault.LogStart(log.PreviousIndex, log.Previous, cause) { IsUnreadable = log.IsUnreadable };
+            Fault ??= new DataFault.LogStart(log.PreviousIndex, log.Previous, cause) { IsUnreadable = log.IsUnreadable };
         }
         else if (Read(() => log.FindGap(synced), Unusable) is { } gap)
         {
-            Fault ??= new Fault.Entries(gap, applied) { IsUnreadable = log.IsUnreadable || gap.IsUnreadable };
+            Fault ??= new DataFault.Entries(gap, applied) { IsUnreadable = log.IsUnreadable || gap.IsUnreadable };
         }
     }
 
-    private T? Read<T>(Func<T> read, Func<string, Fault> toFault)
+    private T? Read<T>(Func<T> read, Func<string, DataFault> toFault)
     {
         try
         {

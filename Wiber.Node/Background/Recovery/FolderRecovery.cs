@@ -29,7 +29,7 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
     public RecoveryAction.Wait? Wait => _progress.Wait;
 
     /// <summary>The fault that the last step found.</summary>
-    public Fault? Fault { get; private set; }
+    public DataFault? Fault { get; private set; }
 
     /// <summary>Responds to another node; null before the first inspection. For any thread.</summary>
     public PeerLog? Report(PeerLogRequest request) => _report is { } report ? _finder.Supply(report, request) : null;
@@ -39,8 +39,8 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
     public RecoveryAction Step(long nowMs)
     {
         FolderInspection inspection = Inspect(nowMs);
-        Fault = inspection.Fault ?? (unusable is null ? null : new Fault.Unusable(unusable));
-        ArchiveListing? listing = Fault is Fault.Manifest ? new ArchiveListing(parts.Disk) : null;
+        Fault = inspection.Fault ?? (unusable is null ? null : new DataFault.Unusable(unusable));
+        ArchiveListing? listing = Fault is DataFault.Manifest ? new ArchiveListing(parts.Disk) : null;
         Fault = listing is { IsUnreadable: true } ? Fault! with { IsUnreadable = true } : Fault;
         _progress.NoteFault(Fault);
         (RecoveryAction action, RecoveryFacts facts) = _finder.Decide(Fault, inspection.Report, nowMs);
@@ -60,7 +60,7 @@ internal sealed class FolderRecovery(RecoveryParts parts, LogIndex applied, stri
             parts.Space.WriteMetadata(action, each => Apply(each, facts, listing));
         }
 
-        _progress.NoteAction(action, nowMs, Fault is Fault.Entries && inspection.Report.IsOnlyTorn);
+        _progress.NoteAction(action, nowMs, Fault is DataFault.Entries && inspection.Report.IsOnlyTorn);
         return action;
     }
 

@@ -91,7 +91,7 @@ internal sealed class HistoryCheck(NodeId self, LogStore log, MessageBroker brok
             + (log.LastIndex > broker.AppliedIndex ? $", and the unapplied log entries up to {log.LastIndex}" : "");
     }
 
-    private long FindFirstOffset(string topic, PartitionDescription partition, LogIndex agreed)
+    private long FindFirstOffset(string topic, PartitionMetadata partition, LogIndex agreed)
     {
         try
         {

@@ -18,7 +18,7 @@ internal sealed class LogPeers(NodeAddresses addresses, PeerClient client, Cance
 
     private async Task<PeerLog?> AskAsync(Member node, PeerLogRequest request)
     {
-        foreach (NodeAddress address in addresses.Of(node.Id.Value, node))
+        foreach (NodeEndpoints address in addresses.Of(node.Id.Value, node))
         {
             if (await client.TryGetLogAsync(address.Peers, request, stopping) is { } log
                 && log.Cluster == addresses.Cluster

@@ -126,11 +126,11 @@ internal sealed class RecoveryJob(RecoveryParts parts, ServingParts node) : IBac
     {
         LogGap? gap = node.Log.FindGap();
         PeerLog self = Describe(node.Status());
-        Fault? fault = node.Digests.RebuildCause is { } cause ? new Fault.Unusable(cause) : null;
+        DataFault? fault = node.Digests.RebuildCause is { } cause ? new DataFault.Unusable(cause) : null;
         if (gap is not null)
         {
             // A leader's own copy of the gap proves nothing, so it counts as a node that has lost these entries.
-            fault = new Fault.Entries(gap, self.Committed.Index) { IsUnreadable = gap.IsUnreadable };
+            fault = new DataFault.Entries(gap, self.Committed.Index) { IsUnreadable = gap.IsUnreadable };
             self = self with { End = LogEnd.Of(gap.After), Synced = self.End, Possible = LogEnd.Max(self.End, self.Possible) };
         }
 
@@ -144,7 +144,7 @@ internal sealed class RecoveryJob(RecoveryParts parts, ServingParts node) : IBac
                 node.Log.Patch(patch.Gap, patch.Entries);
                 return action;
             default:
-                throw fault is Fault.Unusable ? new DivergedException(fault.Cause) : StorageException.Corrupt(fault!.Cause);
+                throw fault is DataFault.Unusable ? new DivergedException(fault.Cause) : StorageException.Corrupt(fault!.Cause);
         }
     }
 

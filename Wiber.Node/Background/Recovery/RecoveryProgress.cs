@@ -23,11 +23,11 @@ internal sealed class RecoveryProgress(RecoveryParts parts)
 
     public static int BackOff(int intervalMs) => Math.Clamp(intervalMs * 3 / 2, IntervalMsMin, IntervalMsMax);
 
-    public void NoteFault(Fault? fault)
+    public void NoteFault(DataFault? fault)
     {
         if (fault is not null && fault.Cause != _cause)
         {
-            string kind = fault.IsUnreadable ? "UNREADABLE" : fault is Fault.Conflict ? "CONFLICT" : "CORRUPT";
+            string kind = fault.IsUnreadable ? "UNREADABLE" : fault is DataFault.Conflict ? "CONFLICT" : "CORRUPT";
             parts.Logger.LogError("[{Node}] {Kind}: {Cause}", parts.LogOptions.NodeId, kind, fault.Cause);
         }
 

@@ -25,13 +25,13 @@ internal static class RecoveryRule
         RecoveryAction action = facts.Fault switch
         {
             null => new Serve(),
-            Fault.Entries entries => RepairEntries(facts, entries),
-            Fault.LogStart start => RepairStart(facts, start),
-            Fault.Dispensable file => new SetAside(file.Path),
-            Fault.Manifest => RepairManifest(facts),
-            Fault.Conflict { Mark.Agreed: var agreed } => ResolveConflict(facts, agreed),
-            Fault.Identity when MustKeepSeat(facts.Survey) => new RestoreIdentity(),
-            Fault.Vote when MustKeepSeat(facts.Survey) => new RestoreVote(new HardState(new Term(facts.Survey.Term.Value + SkippedTerms), facts.Survey.Self.Id)),
+            DataFault.Entries entries => RepairEntries(facts, entries),
+            DataFault.LogStart start => RepairStart(facts, start),
+            DataFault.Dispensable file => new SetAside(file.Path),
+            DataFault.Manifest => RepairManifest(facts),
+            DataFault.Conflict { Mark.Agreed: var agreed } => ResolveConflict(facts, agreed),
+            DataFault.Identity when MustKeepSeat(facts.Survey) => new RestoreIdentity(),
+            DataFault.Vote when MustKeepSeat(facts.Survey) => new RestoreVote(new HardState(new Term(facts.Survey.Term.Value + SkippedTerms), facts.Survey.Self.Id)),
             _ => RebuildIfSafe(facts),
         };
         if (facts.Fault is not { IsUnreadable: true })
@@ -85,7 +85,7 @@ internal static class RecoveryRule
             members.Voters.Count(IsSelfSufficient) <= members.Voters.Count / 2 || survey.Longest.End.Index < self.Committed.Index);
     }
 
-    private static RecoveryAction RepairEntries(RecoveryFacts facts, Fault.Entries fault)
+    private static RecoveryAction RepairEntries(RecoveryFacts facts, DataFault.Entries fault)
     {
         (Survey survey, LogGap gap) = (facts.Survey, fault.Gap);
         if (facts.Fetched is { } entries && gap.Fits(entries))
@@ -140,7 +140,7 @@ internal static class RecoveryRule
 
     private static bool Differs(LogReset? other, GapEnd own) => other is not null && own.Checksum is { } checksum && other.Link.Checksum != checksum;
 
-    private static RecoveryAction RepairStart(RecoveryFacts facts, Fault.LogStart fault)
+    private static RecoveryAction RepairStart(RecoveryFacts facts, DataFault.LogStart fault)
     {
         (Survey survey, LogIndex previous) = (facts.Survey, fault.Previous);
 
@@ -233,7 +233,7 @@ internal static class RecoveryRule
 /// <summary>The input of the <see cref="RecoveryRule"/>.</summary>
 /// <param name="Fault">Null if the files are intact.</param>
 /// <param name="Survey">The accounts of all nodes.</param>
-internal sealed record RecoveryFacts(Fault? Fault, Survey Survey)
+internal sealed record RecoveryFacts(DataFault? Fault, Survey Survey)
 {
     /// <summary>How long reads have been failing.</summary>
     public long FaultMs { get; init; }

@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Text;
-using Wiber.Client;
 using Wiber.Node.Broker.Retention;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Background.Retention;
 

@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
-using Wiber.Client;
-using Wiber.Client.Backups;
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Background.Salvaging;
 

@@ -3,6 +3,7 @@ using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Storage.Archive;
+using Wiber.Platform.Backups;
 
 namespace Wiber.Node.Background.Salvaging;
 

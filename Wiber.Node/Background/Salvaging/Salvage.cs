@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Backups;
-using Wiber.Client.Files;
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -14,6 +13,8 @@ using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Space;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Files;
 
 namespace Wiber.Node.Background.Salvaging;
 

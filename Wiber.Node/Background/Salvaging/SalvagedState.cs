@@ -1,10 +1,10 @@
 using Microsoft.Data.Sqlite;
-using Wiber.Client.Backups;
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Platform.Backups;
 
 namespace Wiber.Node.Background.Salvaging;
 

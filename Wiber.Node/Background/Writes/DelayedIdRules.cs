@@ -1,10 +1,9 @@
 using System.Text;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Node.Background.Writes;
 

@@ -1,10 +1,10 @@
 using System.Text;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Node.Background.Writes;
 

@@ -2,6 +2,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Background.Writes;
 
@@ -17,7 +18,7 @@ internal sealed class MessageRouter(MessageBroker broker, Func<CalendarTime> cal
     /// <param name="holdsJobs">Whether the messages are jobs of the topic's queue.</param>
     /// <param name="parent">The parent of those jobs, or null.</param>
     public RoutedBatch Begin(
-        TopicDescription topic, int? partition = null, (ulong ProducerId, ulong Sequence)? identity = null, bool holdsJobs = false,
+        TopicMetadata topic, int? partition = null, (ulong ProducerId, ulong Sequence)? identity = null, bool holdsJobs = false,
         JobParent? parent = null) =>
         new(topic.Name, CreateRoute(topic, partition, identity?.Sequence), identity, topic.Config.MessageBytesMax)
         {
@@ -26,9 +27,9 @@ internal sealed class MessageRouter(MessageBroker broker, Func<CalendarTime> cal
             DelaysInPlace = holdsJobs,
         };
 
-    private static Func<MessageField, int> Follow(TopicDescription topic, KeyRouter keys) => key => keys.Choose(topic.Name, topic.Config, key);
+    private static Func<MessageField, int> Follow(TopicMetadata topic, KeyRouter keys) => key => keys.Choose(topic.Name, topic.Config, key);
 
-    private PartitionRoute CreateRoute(TopicDescription topic, int? partition, ulong? sequence)
+    private PartitionRoute CreateRoute(TopicMetadata topic, int? partition, ulong? sequence)
     {
         // A retry must go to the partition of its first attempt.
         ulong turn = sequence ?? Interlocked.Increment(ref _nextKeyless);

@@ -6,6 +6,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Background.Writes;
 

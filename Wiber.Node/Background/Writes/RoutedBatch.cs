@@ -1,10 +1,10 @@
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Background.Writes;
 
@@ -67,7 +67,7 @@ internal sealed class RoutedBatch(
         new(topic, route, identity, payloadBytesMax) { Calendar = Calendar, DelaysInPlace = DelaysInPlace, Parent = parent };
 
     /// <summary>Finishes the batches, which give their buffers away.</summary>
-    public WritePart[] Seal(TopicDescription destination)
+    public WritePart[] Seal(TopicMetadata destination)
     {
         var parts = new WritePart[_parts.Count];
         for (int part = 0; part < parts.Length; part++)

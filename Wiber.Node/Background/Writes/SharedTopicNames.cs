@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-using Wiber.Client.Messages;
-using Wiber.Client.Mirroring;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Background.Writes;
 

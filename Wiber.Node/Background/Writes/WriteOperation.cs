@@ -24,7 +24,7 @@ internal sealed class WriteOperation
         (_context, _policy, _parts) = (context, policy, parts);
 
     /// <summary>A write of a decoded request. It takes over the buffers of <paramref name="batch"/>.</summary>
-    public WriteOperation(WriteContext context, WritePolicy policy, TopicDescription topic, RoutedBatch batch)
+    public WriteOperation(WriteContext context, WritePolicy policy, TopicMetadata topic, RoutedBatch batch)
         : this(context, policy, batch.Seal(topic)) => (Routed, _hasDelays) = (batch, batch.HasDelayed);
 
     /// <summary>The acknowledgement level that the sender asks for, or null for that of the topics.</summary>

@@ -1,15 +1,15 @@
-using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Background.Writes;
 
 /// <summary>The messages of a write that go to one partition. They become one log entry.</summary>
 /// <param name="Topic">The topic that the sender named.</param>
 /// <param name="Batch">The messages.</param>
-internal readonly record struct WritePart(TopicDescription Topic, EncodedBatch Batch)
+internal readonly record struct WritePart(TopicMetadata Topic, EncodedBatch Batch)
 {
     /// <summary>Whether the messages are stored in the topic of delayed messages until they are due.</summary>
     public bool IsDelayed { get; init; }

@@ -1,6 +1,7 @@
 using Wiber.Client.Security;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Broker.Commands;
 

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.Commands;
 

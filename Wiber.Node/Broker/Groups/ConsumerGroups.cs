@@ -127,10 +127,10 @@ internal sealed partial class ConsumerGroups : IGroupState
     ]);
 
     /// <summary>All groups by name.</summary>
-    public IReadOnlyList<GroupSummary> ListGroups() => [.. Summarize(ListNames())];
+    public IReadOnlyList<GroupListing> ListGroups() => [.. Summarize(ListNames())];
 
     /// <summary>Summarizes the groups that still exist. It releases the lock between chunks, so that applying continues.</summary>
-    public IEnumerable<GroupSummary> Summarize(IEnumerable<string> names) =>
+    public IEnumerable<GroupListing> Summarize(IEnumerable<string> names) =>
         names.Chunk(GroupsPerLock).SelectMany(chunk => Read(reader => reader.List(chunk)));
 
     /// <summary>Adds up what some groups use of the shared limits. It releases the lock between chunks.</summary>
@@ -156,7 +156,7 @@ internal sealed partial class ConsumerGroups : IGroupState
     public IReadOnlyList<string> ListPaused() => NamesOf(table => table.Paused);
 
     /// <summary>A group, or nothing if there is none of that name.</summary>
-    public GroupDescription? DescribeGroup(string group) => Read(reader => reader.Describe(group));
+    public GroupMetadata? DescribeGroup(string group) => Read(reader => reader.Describe(group));
 
     /// <summary>What a member is to consume, or nothing if it is not in the group.</summary>
     public MemberAssignment? FindAssignment(string group, string member) =>

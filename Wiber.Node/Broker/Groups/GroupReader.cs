@@ -8,10 +8,10 @@ namespace Wiber.Node.Broker.Groups;
 /// <summary>Describes groups. The table must not change meanwhile.</summary>
 internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
 {
-    public GroupSummary[] List(IEnumerable<string> names) =>
+    public GroupListing[] List(IEnumerable<string> names) =>
     [
         .. names.Select(table.Find).OfType<ConsumerGroup>()
-            .Select(group => new GroupSummary(
+            .Select(group => new GroupListing(
                 group.Name,
                 FindPhase(group),
                 group.Generation,
@@ -26,7 +26,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
             }),
     ];
 
-    public GroupDescription? Describe(string name) => table.Find(name) is { } group
+    public GroupMetadata? Describe(string name) => table.Find(name) is { } group
         ? Describe(group, group.Classic is { } classic ? new ClassicReader(classic, topics).FindOwnerships() : group.Ownerships)
         : null;
 
@@ -63,7 +63,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
             return null;
         }
 
-        AssignedPartition[] partitions =
+        MemberPartition[] partitions =
         [
             .. found.Ownerships
                 .Where(pair => pair.Value.Owner == member)
@@ -71,7 +71,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
 
                 // A topic that is just being deleted may be gone already, the ownership of its partitions not yet.
                 .Where(pair => topics.FindName(pair.Key.Topic) is not null)
-                .Select(pair => new AssignedPartition(
+                .Select(pair => new MemberPartition(
                     NameOf(pair.Key), pair.Key, FindStart(found, pair.Key), pair.Value.IsRevoking)),
         ];
         return new MemberAssignment(foundMember, found.Generation, partitions)
@@ -85,12 +85,12 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
         };
     }
 
-    private GroupDescription Describe(ConsumerGroup group, IReadOnlyDictionary<TopicPartition, PartitionOwnership> ownerships)
+    private GroupMetadata Describe(ConsumerGroup group, IReadOnlyDictionary<TopicPartition, PartitionOwnership> ownerships)
     {
         IEnumerable<GroupMember> members =
             group.Classic is { } classic ? ClassicReader.ListMembers(classic, group.Generation) : group.Members.Values;
         GroupPartitionDescription[] partitions = DescribePartitions(group, ownerships);
-        return new GroupDescription(
+        return new GroupMetadata(
             group.Name, FindPhase(group), group.Generation, DescribeMembers(members, ownerships, group.Queue), partitions)
         {
             Kind = FindKind(group),
@@ -212,7 +212,7 @@ internal sealed class GroupReader(GroupTable table, ITopicPartitions topics)
 }
 
 /// <summary>A group as shown to users; members by name, partitions by topic and number.</summary>
-internal sealed record GroupDescription(
+internal sealed record GroupMetadata(
     string Name,
     GroupPhase Phase,
     long Generation,
@@ -280,7 +280,7 @@ internal enum GroupPhase
 }
 
 /// <summary>A group in a list.</summary>
-internal sealed record GroupSummary(string Name, GroupPhase Phase, long Generation, int MemberCount, int OffsetCount)
+internal sealed record GroupListing(string Name, GroupPhase Phase, long Generation, int MemberCount, int OffsetCount)
 {
     /// <summary>Whether a queue is failing, or a group is stuck.</summary>
     public bool IsFailing { get; init; }
@@ -304,13 +304,13 @@ internal sealed record GroupSummary(string Name, GroupPhase Phase, long Generati
 /// Where to go on; nothing if the group never committed, and the partition was there before the group: then the consumer decides.
 /// </param>
 /// <param name="IsRevoking">The member is to finish, commit, and release it.</param>
-internal sealed record AssignedPartition(string Topic, TopicPartition Partition, CommittedOffset? Committed, bool IsRevoking);
+internal sealed record MemberPartition(string Topic, TopicPartition Partition, CommittedOffset? Committed, bool IsRevoking);
 
 /// <summary>What a member is to consume.</summary>
 /// <param name="Member">Who it is, and since when.</param>
 /// <param name="Generation">The group's generation; what the member waits to change.</param>
 /// <param name="Partitions">By topic and number.</param>
-internal sealed record MemberAssignment(GroupMember Member, long Generation, IReadOnlyList<AssignedPartition> Partitions)
+internal sealed record MemberAssignment(GroupMember Member, long Generation, IReadOnlyList<MemberPartition> Partitions)
 {
     public GroupMode Mode { get; init; }
 

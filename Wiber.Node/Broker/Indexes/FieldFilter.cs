@@ -1,6 +1,6 @@
 using System.Numerics;
-using Wiber.Client;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.Indexes;
 

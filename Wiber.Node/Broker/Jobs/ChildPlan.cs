@@ -122,7 +122,7 @@ internal sealed class ChildPlan
         // continues to.
         if (child.Type is { } type && (run is null || _runs.FindSiblings(run, lane, _at) is null))
         {
-            lane = unchecked((long)LogHash.Mix((ulong)NumberType(run, partition.Topic, type), (ulong)lane));
+            lane = unchecked((long)RollingHash.Mix((ulong)NumberType(run, partition.Topic, type), (ulong)lane));
         }
 
         if (!Siblings.TryGetValue(lane, out SiblingCount count))

@@ -1,5 +1,3 @@
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Consuming.Queues;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs.Rows;

@@ -1,4 +1,5 @@
 using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.Jobs;
 

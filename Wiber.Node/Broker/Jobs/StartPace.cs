@@ -1,4 +1,3 @@
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Clock;
 

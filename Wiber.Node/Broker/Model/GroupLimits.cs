@@ -1,5 +1,5 @@
 using Wiber.Client.Configuration;
-using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.Model;
 

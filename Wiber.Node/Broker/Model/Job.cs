@@ -1,4 +1,3 @@
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 

@@ -1,5 +1,3 @@
-using Wiber.Client.Api.Groups;
-
 namespace Wiber.Node.Broker.Model;
 
 /// <summary>The part of a job's state that most jobs never need. Requires <see cref="ClusterFeature.JobControl"/>.</summary>

@@ -22,7 +22,7 @@ internal readonly record struct KeyHash(int Topic, ulong High, ulong Low)
             BinaryPrimitives.ReadUInt64BigEndian(hash[sizeof(ulong)..]));
     }
 
-    public KeyHash In(int partition) => this with { High = High ^ LogHash.Mix(0, (ulong)partition) };
+    public KeyHash In(int partition) => this with { High = High ^ RollingHash.Mix(0, (ulong)partition) };
 }
 
 /// <summary>The latest message of a key.</summary>

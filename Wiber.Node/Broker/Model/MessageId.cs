@@ -1,6 +1,7 @@
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.Model;
 

@@ -1,6 +1,5 @@
 using System.Text.Json;
-using Wiber.Client;
-using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.Model;
 

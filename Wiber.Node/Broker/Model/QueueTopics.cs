@@ -1,6 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-
 namespace Wiber.Node.Broker.Model;
 
 /// <summary>The topics that belong to a queue.</summary>

@@ -1,5 +1,4 @@
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.Model;
 

@@ -1,7 +1,7 @@
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.Model;
 

@@ -1,5 +1,7 @@
 using System.Text;
 using Wiber.Client.Security;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Broker.Model;
 

@@ -1,5 +1,5 @@
-using Wiber.Client.Security;
 using Wiber.Node.Raft;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Broker.Model;
 

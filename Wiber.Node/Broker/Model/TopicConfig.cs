@@ -108,15 +108,15 @@ internal enum TopicAcks : byte
 /// <param name="Name">Its name.</param>
 /// <param name="Config">What was decided about it.</param>
 /// <param name="Partitions">Its partitions, by their numbers.</param>
-internal sealed record TopicDescription(
-    int Number, string Name, TopicConfig Config, IReadOnlyList<PartitionDescription> Partitions);
+internal sealed record TopicMetadata(
+    int Number, string Name, TopicConfig Config, IReadOnlyList<PartitionMetadata> Partitions);
 
 /// <summary>A partition as shown to users.</summary>
 /// <param name="Partition">From 0.</param>
 /// <param name="FirstOffset">The first message.</param>
 /// <param name="EndOffset">The stable offset: the first one of the oldest open transaction, or the end.</param>
 /// <param name="MessageCount">Messages that can be read.</param>
-internal readonly record struct PartitionDescription(int Partition, long FirstOffset, long EndOffset, long MessageCount)
+internal readonly record struct PartitionMetadata(int Partition, long FirstOffset, long EndOffset, long MessageCount)
 {
     /// <inheritdoc cref="PartitionBounds.UnstableCount"/>
     public long UnstableCount { get; init; }

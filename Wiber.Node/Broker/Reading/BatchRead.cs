@@ -1,9 +1,9 @@
-using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.Reading;
 

@@ -1,7 +1,7 @@
 namespace Wiber.Node.Broker.Reading;
 
 /// <summary>
-/// Tells which messages of an entry are worth decoding: those that have certain bytes (<see cref="MessageFilter.Mark"/>) anywhere
+/// Tells which messages of an entry are worth decoding: those that have certain bytes (<see cref="ReadFilter.Mark"/>) anywhere
 /// in them. The search for the bytes is the framework's, many times as fast as decoding, and goes once over the entry.
 /// </summary>
 internal ref struct MarkFinder

@@ -1,9 +1,9 @@
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Node.Broker.Reading;
 
@@ -11,10 +11,10 @@ namespace Wiber.Node.Broker.Reading;
 /// What messages a reader wants: all conditions that are given must hold. Texts are UTF-8 and compared byte by byte. It looks at
 /// messages where they lie and copies nothing.
 /// </summary>
-internal sealed class MessageFilter
+internal sealed class ReadFilter
 {
     /// <summary>Every message.</summary>
-    public static readonly MessageFilter None = new();
+    public static readonly ReadFilter None = new();
 
     private byte[]? _mark;
 
@@ -164,7 +164,7 @@ internal sealed class EntryMatcher(TopicRead read, ReadBudget budget)
     /// <returns>Whether all matches were taken.</returns>
     public bool TakeAll(LogScanner scanner, Func<StoredMessage, bool> take)
     {
-        MessageFilter filter = read.Filter;
+        ReadFilter filter = read.Filter;
         CurrentValues? snapshot = read.Snapshot;
         LogEntry entry = scanner.Entry;
         if (!filter.MatchesTime(read.Rewinds.ToCluster(entry.Header.TimestampUs)))

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
-using Wiber.Client;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.Reading;
 

@@ -12,12 +12,12 @@ internal sealed record TopicRead
     public int? Partition { get; init; }
 
     /// <summary>Which messages.</summary>
-    public MessageFilter Filter { get; init; } = MessageFilter.None;
+    public ReadFilter Filter { get; init; } = ReadFilter.None;
 
     /// <summary>Selects the sent-back copies to skip; null skips none. Unlike a filter, it keeps a read on the unfiltered path.</summary>
     public Func<SentBackCopy, bool>? SkipsCopy { get; init; }
 
-    /// <summary>Set by the broker while it scans for <see cref="MessageFilter.Current"/>.</summary>
+    /// <summary>Set by the broker while it scans for <see cref="ReadFilter.Current"/>.</summary>
     public CurrentValues? Snapshot { get; init; }
 
     /// <summary>Set by the broker; see <see cref="StateMachine.MessageBroker.SkipsTransactions"/>.</summary>

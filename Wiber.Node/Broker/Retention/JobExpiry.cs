@@ -1,5 +1,4 @@
 using System.Text;
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Topics;

@@ -20,8 +20,8 @@ internal sealed class AppliedState : IPartitionContext
 {
     private readonly RowBuffers _buffers = new();
     private readonly Lock _gate = new();
-    private LogHash _applied;
-    private LogHash _frozen;
+    private RollingHash _applied;
+    private RollingHash _frozen;
     private LogTrim _trim;
     private BrokerChanges? _writing;
     private volatile int _clusterVersion;
@@ -93,7 +93,7 @@ internal sealed class AppliedState : IPartitionContext
     public long LogBytes { get; private set; }
 
     /// <summary>The last entry applied and the hash up to it.</summary>
-    public LogHash Applied
+    public RollingHash Applied
     {
         get
         {

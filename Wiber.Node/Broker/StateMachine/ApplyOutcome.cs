@@ -68,7 +68,7 @@ internal sealed class ApplyOutcome
     public long RemovedCount { get; private init; }
 
     /// <summary>The topic as it is now, if the entry made or changed one or found it there.</summary>
-    public TopicDescription? TopicDescription { get; private init; }
+    public TopicMetadata? TopicDescription { get; private init; }
 
     /// <summary>What became of a command to a consumer group; set if it was one.</summary>
     public GroupOutcome? Group { get; private set; }
@@ -112,17 +112,17 @@ internal sealed class ApplyOutcome
     }
 
     /// <summary>Extends the hash of the previous entries with this entry and its outcome.</summary>
-    public LogHash AddTo(LogHash previous)
+    public RollingHash AddTo(RollingHash previous)
     {
-        ulong hash = LogHash.Mix(previous.Hash, Entry.Index.Value);
-        hash = LogHash.Mix(hash, Entry.Term.Value);
-        hash = LogHash.Mix(hash, ((ulong)Entry.Header.Checksum << 32) | Entry.Header.BodyChecksum);
-        hash = LogHash.Mix(hash, (ulong)BaseOffset);
-        hash = LogHash.Mix(hash, ((ulong)Status << 32) | (uint)StoredCount);
-        hash = RemovedCount > 0 || Status == ApplyStatus.Trimmed ? LogHash.Mix(hash, (ulong)RemovedCount) : hash;
-        hash = TopicDescription is { } topic ? LogHash.Mix(hash, (ulong)topic.Number) : hash;
-        hash = GroupDigest != 0 ? LogHash.Mix(hash, GroupDigest) : hash;
-        return new LogHash(Entry.Index, hash);
+        ulong hash = RollingHash.Mix(previous.Hash, Entry.Index.Value);
+        hash = RollingHash.Mix(hash, Entry.Term.Value);
+        hash = RollingHash.Mix(hash, ((ulong)Entry.Header.Checksum << 32) | Entry.Header.BodyChecksum);
+        hash = RollingHash.Mix(hash, (ulong)BaseOffset);
+        hash = RollingHash.Mix(hash, ((ulong)Status << 32) | (uint)StoredCount);
+        hash = RemovedCount > 0 || Status == ApplyStatus.Trimmed ? RollingHash.Mix(hash, (ulong)RemovedCount) : hash;
+        hash = TopicDescription is { } topic ? RollingHash.Mix(hash, (ulong)topic.Number) : hash;
+        hash = GroupDigest != 0 ? RollingHash.Mix(hash, GroupDigest) : hash;
+        return new RollingHash(Entry.Index, hash);
     }
 
     /// <summary>Adds the effect that stored messages have had on a group.</summary>

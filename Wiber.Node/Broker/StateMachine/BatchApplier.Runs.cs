@@ -1,11 +1,11 @@
 using System.Text;
-using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.StateMachine;
 

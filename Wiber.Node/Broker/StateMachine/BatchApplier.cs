@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Text;
-using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Jobs;
@@ -9,6 +8,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.StateMachine;
 

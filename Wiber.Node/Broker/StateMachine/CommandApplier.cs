@@ -174,7 +174,7 @@ internal sealed class CommandApplier(AppliedState state)
         foreach (GroupCommand command in members.Concat(kafkaMembers))
         {
             GroupOutcome outcome = state.Groups.Apply(command, entry.Index, state.Changes.Groups, entry.Header.TimestampUs);
-            digest = LogHash.Mix(digest, outcome.Digest);
+            digest = RollingHash.Mix(digest, outcome.Digest);
         }
 
         return digest;

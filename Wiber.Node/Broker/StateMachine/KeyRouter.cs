@@ -1,5 +1,6 @@
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.StateMachine;
 

@@ -100,7 +100,7 @@ internal sealed partial class MessageBroker
 
             // Compaction or retention may have removed the message since the lookup.
             var from = TopicCursor.At(partition.Partition, offset.Value);
-            if (_reader.Read(read with { Filter = MessageFilter.None, MessagesMax = 1 }, [partition], from).Messages is not [var message]
+            if (_reader.Read(read with { Filter = ReadFilter.None, MessagesMax = 1 }, [partition], from).Messages is not [var message]
                 || message.Offset != offset)
             {
                 return null;

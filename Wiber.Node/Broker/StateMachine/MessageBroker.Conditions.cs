@@ -2,6 +2,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.StateMachine;
 

@@ -1,6 +1,6 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.Topics;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.StateMachine;
 
@@ -47,7 +47,7 @@ internal sealed partial class MessageBroker
     }
 
     private static bool IsReadPastStable(string topic) =>
-        topic is Client.Api.ReplyAddress.RepliesTopic or Client.Mirroring.TopicName.MirrorCheckpoints;
+        topic is ReplyAddress.RepliesTopic or TopicName.MirrorCheckpoints;
 
     private async Task WaitForMatchAsync(FilteredWaiter waiter, TopicCursor cursor, CancellationToken cancellationToken)
     {

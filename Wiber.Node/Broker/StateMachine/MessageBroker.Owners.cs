@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Owners;

@@ -67,7 +67,7 @@ internal sealed partial class MessageBroker
     }
 
     /// <summary>Reads the messages of a lease. An item is null if its message was removed.</summary>
-    public StoredMessage?[] ReadJobs(string topic, IReadOnlyList<LeasedJob> jobs)
+    public StoredMessage?[] ReadJobs(string topic, IReadOnlyList<LeaseItem> jobs)
     {
         var messages = new StoredMessage?[jobs.Count];
         int[] order = [.. Enumerable.Range(0, jobs.Count).OrderBy(i => jobs[i].Id.Partition.Partition)];

@@ -15,8 +15,8 @@ internal sealed partial class MessageBroker
     public TopicConfig? FindConfig(string topic) => _state.Topics.Find(topic)?.Config;
 
     /// <summary>Like <see cref="FindTopic"/>, but in constant time, because a publish needs only the number of partitions.</summary>
-    public TopicDescription? FindDestination(string topic) => _state.Topics.Find(topic) is { } found
-        ? new TopicDescription(found.Number, found.Name, found.Config, new LazyPartitionList(found.Partitions))
+    public TopicMetadata? FindDestination(string topic) => _state.Topics.Find(topic) is { } found
+        ? new TopicMetadata(found.Number, found.Name, found.Config, new LazyPartitionList(found.Partitions))
         : null;
 
     /// <inheritdoc cref="RetentionPlanner.PlanFinished"/>
@@ -25,7 +25,7 @@ internal sealed partial class MessageBroker
             Groups, findExpired, defaultAgeMs, _keyExpiry, new JobExpiry(_state.Topics, Jobs, _keyExpiry, findExpired, FindLatestOffset));
 
     /// <summary><see cref="ConsumerGroups.FindHolds"/> for those of the topics that delete finished messages.</summary>
-    public Dictionary<int, TopicHold> FindHolds(IEnumerable<TopicDescription> topics, Func<string, bool> isVisible) => Groups.FindHolds(
+    public Dictionary<int, TopicHold> FindHolds(IEnumerable<TopicMetadata> topics, Func<string, bool> isVisible) => Groups.FindHolds(
         [.. topics.Where(each => each.Config.DeletesFinished).Select(each => _state.Topics.Find(each.Number)).OfType<TopicState>()],
         isVisible);
 

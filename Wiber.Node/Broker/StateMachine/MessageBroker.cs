@@ -53,7 +53,7 @@ internal sealed partial class MessageBroker
     }
 
     /// <summary>The last entry applied and the hash up to it.</summary>
-    public LogHash Applied => _state.Applied;
+    public RollingHash Applied => _state.Applied;
 
     public LogIndex AppliedIndex => Applied.Index;
 
@@ -219,7 +219,7 @@ internal sealed partial class MessageBroker
     public int ChangedPartitionCount => _state.Changes.PartitionCount;
 
     /// <summary>All topics, in the order in which they were made.</summary>
-    public IReadOnlyList<TopicDescription> ListTopics() =>
+    public IReadOnlyList<TopicMetadata> ListTopics() =>
         Array.ConvertAll(_state.Topics.ToArray(), static topic => topic.Describe());
 
     /// <summary>The name of the topic with a number; nothing if there is none, or not any more.</summary>
@@ -241,7 +241,7 @@ internal sealed partial class MessageBroker
     }
 
     /// <summary>A topic, or nothing if there is none of that name.</summary>
-    public TopicDescription? FindTopic(string topic) => _state.Topics.Find(topic)?.Describe();
+    public TopicMetadata? FindTopic(string topic) => _state.Topics.Find(topic)?.Describe();
 
     /// <summary>
     /// What the retention of topics lets go, to be proposed as an entry of <see cref="EntryKind.Command"/>; nothing if nothing

@@ -95,11 +95,11 @@ internal sealed class TopicApplier(AppliedState state)
         foreach (TopicConfigCommand change in command.Topics)
         {
             ApplyOutcome outcome = change is CreateTopic create ? Apply(entry, create) : Apply(entry, (AlterTopic)change);
-            digest = outcome.AddTo(new LogHash(entry.Index, digest)).Hash;
+            digest = outcome.AddTo(new RollingHash(entry.Index, digest)).Hash;
         }
 
         GroupOutcome declared = state.Groups.Apply(command, entry.Index, state.Changes.Groups, entry.Header.TimestampUs);
-        return ApplyOutcome.OfGroup(entry, declared with { Digest = LogHash.Mix(digest, declared.Digest) });
+        return ApplyOutcome.OfGroup(entry, declared with { Digest = RollingHash.Mix(digest, declared.Digest) });
     }
 
     public ApplyOutcome Apply(LogEntry entry, DeleteTopic command)
@@ -119,7 +119,7 @@ internal sealed class TopicApplier(AppliedState state)
         state.Changes.Delete(topic);
         ulong groupDigest =
             state.Groups.ApplyTopicDeletion(topic.Number, entry.Index, state.Changes.Groups);
-        groupDigest = workerDigest is { } workers ? LogHash.Mix(workers, groupDigest) : groupDigest;
+        groupDigest = workerDigest is { } workers ? RollingHash.Mix(workers, groupDigest) : groupDigest;
         long count = topic.Partitions.Sum(partition => partition.Describe().MessageCount);
         return ApplyOutcome.OfCommand(entry, ApplyStatus.TopicDeleted, topic.Name, removedCount: count, groupDigest: groupDigest);
     }
@@ -152,7 +152,7 @@ internal sealed class TopicApplier(AppliedState state)
         foreach (SessionMember worker in state.Groups.ListSessions().Where(member => queues.Contains(member.Group)))
         {
             var leave = new LeaveGroup(worker.Group, worker.Member, worker.JoinedAt, LeaveReason.Left) { IsWhole = true };
-            digest = LogHash.Mix(
+            digest = RollingHash.Mix(
                 digest ?? 0, state.Groups.Apply(leave, entry.Index, state.Changes.Groups, entry.Header.TimestampUs).Digest);
         }
 

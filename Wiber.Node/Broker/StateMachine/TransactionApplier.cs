@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Messages;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Model;
@@ -7,6 +5,7 @@ using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.StateMachine;
 
@@ -33,8 +32,8 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
                 (EndTransaction end, _) => FindRetry(producer, end) ?? Check(producer, end.Producer) ?? End(producer, end),
                 _ => Abort(producer, (AbortTransaction)command),
             };
-            ulong digest = LogHash.Mix(_digest, unchecked((ulong)outcome.Producer.ProducerId));
-            digest = LogHash.Mix(digest, ((ulong)outcome.Status << 16) | unchecked((ushort)outcome.Producer.Epoch));
+            ulong digest = RollingHash.Mix(_digest, unchecked((ulong)outcome.Producer.ProducerId));
+            digest = RollingHash.Mix(digest, ((ulong)outcome.Status << 16) | unchecked((ushort)outcome.Producer.Epoch));
             return ApplyOutcome.OfTransaction(entry, outcome, digest);
         }
     }
@@ -272,7 +271,7 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
     {
         foreach (CommitClassicOffsets commit in isCommit ? producer.Staged : [])
         {
-            _digest = LogHash.Mix(
+            _digest = RollingHash.Mix(
                 _digest, state.Groups.CommitStaged(commit, entry.Index, state.Changes.Groups, entry.Header.TimestampUs));
             if (state.Owners.Find(OwnedResource.TransactionalIds, producer.Id)?.Owner is { } owner && state.Groups.HasGroup(commit.Group))
             {
@@ -285,7 +284,7 @@ internal sealed class TransactionApplier(AppliedState state, LogEntry entry)
             PartitionState partition = _table.FindPartition(key);
             partition.Decide(written, isCommit, entry.Index, state);
             _table.Decided.Add(partition);
-            _digest = LogHash.Mix(_digest, (ulong)partition.StableOffset);
+            _digest = RollingHash.Mix(_digest, (ulong)partition.StableOffset);
         }
 
         _table.Ranges.Count -= producer.RangeCount;

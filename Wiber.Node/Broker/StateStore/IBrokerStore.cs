@@ -132,7 +132,7 @@ internal sealed record BrokerStoreIdentity(string Cluster, string Node);
 
 /// <summary>The whole state but for the message ids, as the store gives it at start. Rows are in no particular order.</summary>
 internal sealed record BrokerState(
-    LogHash Applied,
+    RollingHash Applied,
     int ClusterVersion,
     long LogBytes,
     LogTrim Trim,
@@ -193,7 +193,7 @@ internal sealed record BrokerState(
 /// <param name="OpenBlocks">What came to blocks that are not full.</param>
 /// <param name="Compaction">What changed in compacted partitions; to be written after the other rows.</param>
 internal sealed record BrokerDelta(
-    LogHash Applied,
+    RollingHash Applied,
     int ClusterVersion,
     long LogBytes,
     LogTrim Trim,

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using Wiber.Client;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.StateStore;
 
@@ -15,7 +15,7 @@ namespace Wiber.Node.Broker.StateStore;
 /// <param name="Applied">The state it is.</param>
 /// <param name="ContentBytes">Bytes that follow.</param>
 /// <param name="ContentChecksum">Their checksum.</param>
-internal readonly record struct SnapshotHeader(LogHash Applied, long ContentBytes, uint ContentChecksum)
+internal readonly record struct SnapshotHeader(RollingHash Applied, long ContentBytes, uint ContentChecksum)
 {
     public const int Bytes = 64;
 
@@ -66,7 +66,7 @@ internal readonly record struct SnapshotHeader(LogHash Applied, long ContentByte
                 + "upgrade this node");
         }
 
-        var applied = new LogHash(
+        var applied = new RollingHash(
             new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..])),
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..]));
         long contentBytes = BinaryPrimitives.ReadInt64LittleEndian(bytes[32..]);

@@ -156,7 +156,7 @@ internal sealed class SnapshotSource(ILogReader log, IBrokerStore store, Func<ul
 internal interface IBrokerSnapshot : IDisposable
 {
     /// <summary>The state it holds.</summary>
-    public LogHash Applied { get; }
+    public RollingHash Applied { get; }
 
     /// <summary>Its bytes.</summary>
     public long Length { get; }

@@ -145,7 +145,7 @@ internal sealed class BrokerChanges
 
     /// <summary>Takes down what everything noted is now. Nothing may be added afterwards.</summary>
     public BrokerDelta Freeze(
-        LogHash applied,
+        RollingHash applied,
         int clusterVersion,
         long logBytes,
         LogTrim trim,

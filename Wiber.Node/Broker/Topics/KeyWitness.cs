@@ -13,5 +13,5 @@ internal static class KeyWitness
     public const ulong None = 0;
 
     public static ulong Of(IEnumerable<KeyPlace> latest) =>
-        latest.Aggregate(0UL, (hash, each) => LogHash.Mix(LogHash.Mix(hash, (ulong)each.Partition), (ulong)each.Offset)) | 1;
+        latest.Aggregate(0UL, (hash, each) => RollingHash.Mix(RollingHash.Mix(hash, (ulong)each.Partition), (ulong)each.Offset)) | 1;
 }

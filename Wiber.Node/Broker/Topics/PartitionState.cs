@@ -124,14 +124,14 @@ internal sealed partial class PartitionState
         }
     }
 
-    public PartitionDescription Describe()
+    public PartitionMetadata Describe()
     {
         lock (_gate)
         {
             long count = _live is not null ? _live.Count + CountPlain(_row.FirstOffset, _row.EndOffset) - CountRetained(Stable, _row.EndOffset)
                 : _undecided is null && _aborted is null ? _row.EndOffset - _row.FirstOffset - _holes.Count
                 : CountRetained(_row.FirstOffset, Stable);
-            return new PartitionDescription(Partition, _row.FirstOffset, Stable, count)
+            return new PartitionMetadata(Partition, _row.FirstOffset, Stable, count)
             {
                 UnstableCount = _row.EndOffset - Stable,
             };

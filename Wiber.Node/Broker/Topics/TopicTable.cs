@@ -184,7 +184,7 @@ internal sealed class TopicState
     /// <summary>The topic as it is to be stored; its partitions have rows of their own.</summary>
     public TopicRow ToRow() => new(Number, Name, Config, PartitionsAddedAt);
 
-    public TopicDescription Describe() =>
+    public TopicMetadata Describe() =>
         new(Number, Name, Config, Array.ConvertAll(_partitions, static partition => partition.Describe()));
 
     /// <summary>Puts a stored topic back in place.</summary>

@@ -1,4 +1,4 @@
-using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Broker.Transactions;
 

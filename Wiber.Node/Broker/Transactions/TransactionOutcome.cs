@@ -12,7 +12,7 @@ internal sealed record TransactionOutcome(TransactionStatus Status, ProducerEpoc
     public GroupStatus GroupProblem { get; init; }
 }
 
-/// <summary>The numbers go into <see cref="LogHash"/>: never change one.</summary>
+/// <summary>The numbers go into <see cref="RollingHash"/>: never change one.</summary>
 internal enum TransactionStatus
 {
     Done = 0,

@@ -1,10 +1,11 @@
-using Wiber.Client.Services;
+using Wiber.Client.Configuration;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Digests;
 using Wiber.Node.Clock;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
+using Wiber.Platform.Files;
 
 namespace Wiber.Node.Host.Composition;
 
@@ -19,7 +20,7 @@ internal sealed record NodeEnvironment(
     /// <summary>Null if the host keeps no marker.</summary>
     public IMemberMarker? Marker { get; init; }
 
-    /// <inheritdoc cref="Client.Configuration.ClusterConfig.BootstrapsOnStart"/>
+    /// <inheritdoc cref="ClusterConfig.BootstrapsOnStart"/>
     public bool BootstrapsOnStart { get; init; }
 
     /// <inheritdoc cref="DigestParts.RebuildAllowedAtMs"/>

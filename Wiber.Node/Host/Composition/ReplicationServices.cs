@@ -41,7 +41,7 @@ internal sealed class ReplicationServices
 
     public BootstrapRequest Request { get; }
 
-    private static RaftOptions CreateRaftOptions(NodeEnvironment env, ClockServices clocks, StorageServices storage, HealthServices health) => new()
+    private static RaftCoreOptions CreateRaftOptions(NodeEnvironment env, ClockServices clocks, StorageServices storage, HealthServices health) => new()
     {
         Group = env.Data.Options.Group,
         Self = env.Data.Self,

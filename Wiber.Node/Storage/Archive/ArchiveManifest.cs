@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using Wiber.Client;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Storage.Archive;
 

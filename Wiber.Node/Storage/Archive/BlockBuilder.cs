@@ -1,6 +1,6 @@
 using System.Buffers;
 using K4os.Compression.LZ4;
-using Wiber.Client;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Storage.Archive;
 

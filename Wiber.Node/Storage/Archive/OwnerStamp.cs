@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using Wiber.Client;
 using Wiber.Node.Storage.Repair;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Storage.Archive;
 

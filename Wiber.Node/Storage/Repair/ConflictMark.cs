@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
-using Wiber.Client.Processes;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.Node.Storage.Repair;
 

@@ -1,5 +1,5 @@
-using Wiber.Client;
 using Wiber.Node.Storage.Archive;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Storage.Repair;
 

@@ -1,8 +1,9 @@
 using System.Net;
 using System.Runtime.InteropServices;
 using Wiber.Client.Configuration;
+using Wiber.Protocol.Security;
 
-namespace Wiber.Client.Security.Accounts;
+namespace Wiber.Platform.Security.Accounts;
 
 /// <summary>
 /// Restricts a port without credentials to the account of this process and to administrators. A server asks once per connection,

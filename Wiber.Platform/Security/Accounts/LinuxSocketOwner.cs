@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 
-namespace Wiber.Client.Security.Accounts;
+namespace Wiber.Platform.Security.Accounts;
 
 /// <summary>Finds the owner of a TCP socket with sock_diag(7). It is one hash lookup, however many sockets the machine has.</summary>
 internal static class LinuxSocketOwner

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Runtime.InteropServices;
 
-namespace Wiber.Client.Security.Accounts;
+namespace Wiber.Platform.Security.Accounts;
 
 /// <summary>Finds the owner of a TCP socket in the kernel's list of connections, which needs no privileges.</summary>
 internal static class MacSocketOwner

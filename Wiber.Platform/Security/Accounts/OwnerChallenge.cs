@@ -1,9 +1,11 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
-using Wiber.Client.Files;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Security;
 
-namespace Wiber.Client.Security.Accounts;
+namespace Wiber.Platform.Security.Accounts;
 
 /// <summary>The node's side of an <see cref="OwnerProof"/>, for one connection that the <see cref="AccountRule"/> has rejected.</summary>
 internal sealed class OwnerChallenge(string folder, IPEndPoint client, IPEndPoint server)

@@ -6,7 +6,7 @@ using System.Runtime.Versioning;
 using System.Security.Principal;
 using Microsoft.Win32.SafeHandles;
 
-namespace Wiber.Client.Security.Accounts;
+namespace Wiber.Platform.Security.Accounts;
 
 /// <summary>Finds the process of a TCP socket with GetExtendedTcpTable, and the account in that process's access token.</summary>
 [SupportedOSPlatform("windows")]

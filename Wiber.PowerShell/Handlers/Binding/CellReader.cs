@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Management.Automation;
 using System.Numerics;
 using System.Text.RegularExpressions;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 
 namespace Wiber.PowerShell.Handlers.Binding;

@@ -3,13 +3,12 @@ using System.Globalization;
 using System.Management.Automation;
 using System.Management.Automation.Language;
 using System.Text.RegularExpressions;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
-using Wiber.Client.Messages;
-using Wiber.Client.Text;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Handlers.Isolation;
 using Wiber.PowerShell.Messages;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Text;
 using Shell = System.Management.Automation.PowerShell;
 
 namespace Wiber.PowerShell.Handlers.Binding;

@@ -4,9 +4,7 @@ using System.Globalization;
 using System.IO.Pipes;
 using System.Management.Automation;
 using System.Text;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 using Wiber.PowerShell.Errors;
 
 namespace Wiber.PowerShell.Handlers.Isolation;

@@ -1,8 +1,6 @@
 using System.Text.Json;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
+using Wiber.Admin.Processes;
 using Wiber.Client.Consuming.Queues;
-using Wiber.Client.Processes;
 using Wiber.PowerShell.Messages;
 
 namespace Wiber.PowerShell.Handlers.Isolation;

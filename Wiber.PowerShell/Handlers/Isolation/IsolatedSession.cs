@@ -1,6 +1,6 @@
 using System.IO.Pipes;
+using Wiber.Admin.Processes;
 using Wiber.Client.Consuming;
-using Wiber.Client.Processes;
 using Wiber.PowerShell.Jobs;
 using Wiber.PowerShell.Messages;
 

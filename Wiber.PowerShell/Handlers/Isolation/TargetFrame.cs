@@ -1,8 +1,8 @@
 using System.Net;
 using Wiber.Client.Configuration;
 using Wiber.Client.Kafka;
-using Wiber.Client.Transport;
 using Wiber.PowerShell.Connection;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.PowerShell.Handlers.Isolation;
 

@@ -1,4 +1,4 @@
-namespace Wiber.Client.Api.Groups;
+namespace Wiber.Protocol.Api.Groups;
 
 /// <summary>
 /// Counts jobs by cause in bounded memory. If there are too many causes, the first pass finds the largest ones (Misra-Gries), and a

@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using System.Text;
 
-namespace Wiber.Client.Api.Groups;
+namespace Wiber.Protocol.Api.Groups;
 
 /// <summary>
 /// Converts between the name of a consumer group and its segment in a URL path. A name is percent-encoded, unless redirects and

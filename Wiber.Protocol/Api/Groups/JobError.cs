@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Wiber.Client.Api.Groups;
+namespace Wiber.Protocol.Api.Groups;
 
 /// <summary>The text of a job's last error: the reason, its location, and the end of the attempt's output.</summary>
 internal static partial class JobError

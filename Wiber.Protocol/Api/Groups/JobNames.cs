@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
-namespace Wiber.Client.Api.Groups;
+namespace Wiber.Protocol.Api.Groups;
 
 /// <summary>
 /// Names a job for people: by the ID that its caller assigned, or else by its handle. <c>JobLookup</c> finds a job by any such name.

@@ -1,7 +1,7 @@
 using System.Globalization;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Api.Groups;
+namespace Wiber.Protocol.Api.Groups;
 
 /// <summary>The value of <see cref="QueuePolicy.RateLimit"/>: a number of starts in a period. The default is no limit.</summary>
 internal readonly record struct JobRate(int Count, long PeriodMs)

@@ -1,11 +1,12 @@
 using System.Text;
 using System.Text.Json;
+using Wiber.Protocol.Messages;
 
-namespace Wiber.Client.Api.Groups;
+namespace Wiber.Protocol.Api.Groups;
 
 /// <summary>
 /// The output of a handler that returns a value: <c>{"result": VALUE, "types": TYPES}</c>. A record has no headers of its own, so
-/// the <see cref="Messages.PayloadTypes"/> are beside the value.
+/// the <see cref="PayloadTypes"/> are beside the value.
 /// </summary>
 internal static class JobResultFormat
 {

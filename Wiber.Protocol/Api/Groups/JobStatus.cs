@@ -1,4 +1,4 @@
-namespace Wiber.Client.Api.Groups;
+namespace Wiber.Protocol.Api.Groups;
 
 /// <summary>The state of a job as shown to users. Unfinished states come first.</summary>
 internal enum JobStatus

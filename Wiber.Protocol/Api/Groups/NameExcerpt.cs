@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace Wiber.Client.Api.Groups;
+namespace Wiber.Protocol.Api.Groups;
 
 /// <summary>Chooses the characters that a shortened name keeps, the most important first. An ellipsis replaces each gap.</summary>
 internal sealed partial class NameExcerpt

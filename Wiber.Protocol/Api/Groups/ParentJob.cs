@@ -1,4 +1,4 @@
-namespace Wiber.Client.Api.Groups;
+namespace Wiber.Protocol.Api.Groups;
 
 /// <summary>The job in whose run other jobs are started.</summary>
 /// <param name="Name">The job as QUEUE/ID.</param>

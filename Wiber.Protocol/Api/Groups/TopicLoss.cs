@@ -1,6 +1,6 @@
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Api.Groups;
+namespace Wiber.Protocol.Api.Groups;
 
 /// <summary>Describes what queues lose with a topic, for prompts, warnings and the node's log.</summary>
 internal static class TopicLoss

@@ -1,4 +1,4 @@
-namespace Wiber.Client.Api.Groups;
+namespace Wiber.Protocol.Api.Groups;
 
 /// <summary>Names the members of groups and queues for display.</summary>
 internal static class WorkerName

@@ -1,7 +1,7 @@
-using Wiber.Client.Api;
-using Wiber.Client.Lifecycle;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client.Processes;
-using Wiber.Client.Text;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Tui.Monitor.Actions;
 

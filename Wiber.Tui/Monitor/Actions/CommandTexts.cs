@@ -1,6 +1,4 @@
 using System.Globalization;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Text;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.State;

@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Tui.Monitor.Keys;
 
 namespace Wiber.Tui.Monitor.Actions;

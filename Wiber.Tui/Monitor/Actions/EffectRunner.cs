@@ -1,12 +1,11 @@
 using System.Diagnostics;
 using System.Globalization;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Queues;
+using Wiber.Admin.Reading;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
-using Wiber.Client.Reading;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;

@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-
 namespace Wiber.Tui.Monitor.Actions;
 
 /// <summary>The faults that the monitor's keys inject.</summary>

@@ -1,6 +1,4 @@
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Events;

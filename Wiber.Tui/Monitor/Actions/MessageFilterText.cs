@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-
 namespace Wiber.Tui.Monitor.Actions;
 
 /// <summary>A filter as it is written in a line: <c>sender=ana key=k some text</c>.</summary>

@@ -1,6 +1,5 @@
+using Wiber.Admin.Queues;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Pages;

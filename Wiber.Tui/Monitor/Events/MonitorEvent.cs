@@ -1,6 +1,5 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Diagnostics;
+using Wiber.Admin.Queues;
+using Wiber.Client.Problems;
 using Wiber.Client.Processes;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Actions;

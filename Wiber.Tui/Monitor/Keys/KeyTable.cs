@@ -72,7 +72,7 @@ internal enum KeyScope
 /// <param name="Help">What it does, for people.</param>
 /// <param name="Hint">A word for the line of keys; null to leave it out there.</param>
 /// <param name="Keys">The keys, the best known first.</param>
-internal sealed record KeyBinding(
+internal sealed record MonitorKey(
     string Section, KeyScope Scope, MonitorCommand Command, string? Name, string Help, string? Hint, params KeyStroke[] Keys)
 {
     /// <summary>The keys as the help names them; a run of digits as its ends.</summary>
@@ -97,7 +97,7 @@ internal static class KeyTable
     private const KeyScope Always = KeyScope.Anywhere | KeyScope.Input | KeyScope.Question;
 
     /// <summary>The rows in the order of the help. Only the log view shows a selected node, so node keys are bound only there.</summary>
-    public static IReadOnlyList<KeyBinding> All { get; } =
+    public static IReadOnlyList<MonitorKey> All { get; } =
     [
         new(Node, KeyScope.Logs, MonitorCommand.FocusNode, null, "select a node", null,
             '1', '2', '3', '4', '5', '6', '7', '8', '9'),
@@ -203,7 +203,7 @@ internal static class KeyTable
     /// What a key means where; null if nothing. In an input field, characters are text. At a prompt, an unbound character declines,
     /// so that the y of a word such as "Stay" does not confirm.
     /// </summary>
-    public static KeyBinding? Find(KeyScope scope, KeyStroke key)
+    public static MonitorKey? Find(KeyScope scope, KeyStroke key)
     {
         bool isCharacter = key is { Code: KeyCode.Character, IsControl: false };
         if (isCharacter && (scope & KeyScope.Input) != 0)
@@ -211,7 +211,7 @@ internal static class KeyTable
             return null;
         }
 
-        KeyBinding? bound = All.FirstOrDefault(binding => (binding.Scope & scope) != 0 && binding.Keys.Contains(key));
+        MonitorKey? bound = All.FirstOrDefault(binding => (binding.Scope & scope) != 0 && binding.Keys.Contains(key));
         return bound is null && isCharacter && scope == KeyScope.Question ? Find(scope, KeyCode.Escape) : bound;
     }
 
@@ -219,7 +219,7 @@ internal static class KeyTable
         All.Any(binding => binding.Command == command && (binding.Scope & scope) != 0);
 
     /// <summary>The commands whose name, section or help has all words of a text.</summary>
-    public static IReadOnlyList<KeyBinding> Search(string text)
+    public static IReadOnlyList<MonitorKey> Search(string text)
     {
         string[] words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         return [.. All
@@ -231,7 +231,7 @@ internal static class KeyTable
     /// <summary>
     /// The keys worth a hint where: the way to all others and the way out, then those of this place, then those of all places.
     /// </summary>
-    public static IEnumerable<KeyBinding> Hints(KeyScope scope, bool isReadOnly, bool showsRaft = false) => All
+    public static IEnumerable<MonitorKey> Hints(KeyScope scope, bool isReadOnly, bool showsRaft = false) => All
         .Where(binding => binding.Hint is not null && (binding.Scope & scope) != 0 && binding.IsEnabled(isReadOnly))
         .OrderBy(binding => binding.Command switch
         {

@@ -1,4 +1,5 @@
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 
 namespace Wiber.Tui.Monitor.Keys;
 

@@ -1,4 +1,3 @@
-using Wiber.Client.Api.Groups;
 using Wiber.Tui.Monitor.Keys;
 
 namespace Wiber.Tui.Monitor.Pages;

@@ -1,6 +1,5 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
+using Wiber.Admin.Queues;
+using Wiber.Protocol.Text;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.State;
 

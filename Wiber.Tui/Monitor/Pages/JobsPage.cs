@@ -1,5 +1,4 @@
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Verbs;
 

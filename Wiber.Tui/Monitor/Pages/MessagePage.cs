@@ -1,7 +1,6 @@
 using System.Globalization;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.Formatting;
 
 namespace Wiber.Tui.Monitor.Pages;

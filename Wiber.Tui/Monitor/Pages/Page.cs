@@ -56,7 +56,7 @@ internal abstract record TextPage(int Top, KeyScope Scope = KeyScope.Text) : Pag
 /// <param name="Commands">Those that have what was written.</param>
 /// <param name="EmptyText">Shown when no command matches.</param>
 /// <param name="Selected">The one chosen.</param>
-internal sealed record CommandsPage(IReadOnlyList<KeyBinding> Commands, string EmptyText, int Selected = 0)
+internal sealed record CommandsPage(IReadOnlyList<MonitorKey> Commands, string EmptyText, int Selected = 0)
     : ListPage(KeyScope.Commands, Selected)
 {
     public override string Title => "Commands";
@@ -68,7 +68,7 @@ internal sealed record CommandsPage(IReadOnlyList<KeyBinding> Commands, string E
     /// <summary>The matching commands that can run in <paramref name="below"/>, the state that the page is opened over.</summary>
     public static CommandsPage Of(string text, MonitorState below)
     {
-        IReadOnlyList<KeyBinding> found = KeyTable.Search(text);
+        IReadOnlyList<MonitorKey> found = KeyTable.Search(text);
         string? rejection = found.Count == 0 ? null : below.FindRejection(found[0].Command);
         return new(
             [.. found.Where(binding => below.FindRejection(binding.Command) is null)],
@@ -103,7 +103,7 @@ internal sealed record HelpPage(bool IsReadOnly, int Top = 0) : TextPage(Top)
     public override IReadOnlyList<Cell[]> Cells(int width) =>
         [.. Lines(width).Select(line => (Cell[])[new Cell(line, line.StartsWith(' ') ? Tone.Plain : Tone.Accent)])];
 
-    private static IEnumerable<string> Section(IGrouping<string, KeyBinding> section) => section
+    private static IEnumerable<string> Section(IGrouping<string, MonitorKey> section) => section
         .Select(binding => $"  {binding.KeyText.PadRight(KeyColumns)} {binding.Help}")
         .Prepend(KeyTable.Heading(section.Key))
         .Append("");

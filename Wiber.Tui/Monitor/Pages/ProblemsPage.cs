@@ -1,4 +1,5 @@
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Keys;

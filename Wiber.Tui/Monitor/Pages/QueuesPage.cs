@@ -1,4 +1,4 @@
-using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Tui.Monitor.Keys;
 
 namespace Wiber.Tui.Monitor.Pages;

@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Keys;
 

@@ -1,5 +1,4 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
+using Wiber.Admin.Queues;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Keys;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Keys;
 

@@ -1,10 +1,8 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
-using Wiber.Tui.Monitor.State;
 using Wiber.Tui.Monitor.Pages;
+using Wiber.Tui.Monitor.State;
 
 namespace Wiber.Tui.Monitor.Reducing;
 

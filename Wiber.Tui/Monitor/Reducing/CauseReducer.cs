@@ -1,4 +1,3 @@
-using Wiber.Client.Api.Groups;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;

@@ -1,4 +1,4 @@
-using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;

@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Wiber.Client.Api;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.State;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
-using Wiber.Client.Api;
-using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Client.Processes;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Actions;

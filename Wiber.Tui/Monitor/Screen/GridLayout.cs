@@ -1,4 +1,3 @@
-using Wiber.Client.Api.Groups;
 using Wiber.Tui.Formatting;
 
 namespace Wiber.Tui.Monitor.Screen;

@@ -2,7 +2,6 @@ using Terminal.Gui.Input;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.State;
-using KeyBinding = Wiber.Tui.Monitor.Keys.KeyBinding;
 
 namespace Wiber.Tui.Monitor.Screen;
 
@@ -20,7 +19,7 @@ internal sealed class KeyBar(Look look) : Panel(look)
     {
         _places.Clear();
         int column = 0;
-        foreach (KeyBinding binding in KeyTable.Hints(state.Scope, state.Cluster.IsReadOnly, state.ShowsRaft))
+        foreach (MonitorKey binding in KeyTable.Hints(state.Scope, state.Cluster.IsReadOnly, state.ShowsRaft))
         {
             string key = binding.Keys[0].ToString();
             string hint = binding.Command == MonitorCommand.Leave && (state.Top is not null || state.ShowsRaft) ? "back" : binding.Hint!;

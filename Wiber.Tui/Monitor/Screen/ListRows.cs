@@ -1,6 +1,5 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
+using Wiber.Client.Consuming.Queues;
+using Wiber.Protocol.Text;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Keys;
@@ -131,7 +130,7 @@ internal static class ListRows
     private static GridRows Rows<TRow>(GridColumn[] columns, IReadOnlyList<TRow> rows, Func<TRow, Cell[]> cells) =>
         new(columns, rows.Count, row => cells(rows[row]));
 
-    private static Cell[] Command(KeyBinding binding, MonitorState state)
+    private static Cell[] Command(MonitorKey binding, MonitorState state)
     {
         CommandText? text = CommandTexts.Of(state, binding.Command);
         return

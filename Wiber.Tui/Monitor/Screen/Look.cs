@@ -2,7 +2,7 @@ using System.Text;
 using Terminal.Gui.Configuration;
 using Terminal.Gui.Drawing;
 using Terminal.Gui.Drivers;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 using Wiber.Tui.Formatting;
 using Attribute = Terminal.Gui.Drawing.Attribute;
 

@@ -1,7 +1,6 @@
 using Terminal.Gui.Views;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.State;
-using KeyBinding = Wiber.Tui.Monitor.Keys.KeyBinding;
 
 namespace Wiber.Tui.Monitor.Screen;
 
@@ -12,7 +11,7 @@ internal sealed class MainMenu
 
     public MainMenu(Action<MonitorCommand> choose)
     {
-        MenuItem Create(KeyBinding binding)
+        MenuItem Create(MonitorKey binding)
         {
             var item = new MenuItem(binding.Name, binding.Keys[0].ToString(), () => choose(binding.Command));
             _items.Add((item, binding.Command));
@@ -30,7 +29,7 @@ internal sealed class MainMenu
 
     public MenuBar Bar { get; }
 
-    private static IEnumerable<IGrouping<string, KeyBinding>> Sections =>
+    private static IEnumerable<IGrouping<string, MonitorKey>> Sections =>
         KeyTable.All.Where(binding => binding.Name is not null).GroupBy(binding => binding.Section);
 
     /// <summary>Disables the commands that cannot run now.</summary>

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Wiber.Client.Api;
 using Wiber.Client.Processes;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.State;

@@ -1,5 +1,5 @@
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
+using Wiber.Client.Consuming.Queues;
+using Wiber.Protocol.Text;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Pages;

@@ -1,5 +1,5 @@
 using Terminal.Gui.Input;
-using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Pages;

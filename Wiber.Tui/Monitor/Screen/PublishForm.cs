@@ -1,7 +1,6 @@
 using Terminal.Gui.ViewBase;
 using Terminal.Gui.Views;
-using Wiber.Client.Api;
-using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Pages;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Terminal.Gui.Input;
-using Wiber.Client.Api;
 using Wiber.Client.Processes;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Reducing;

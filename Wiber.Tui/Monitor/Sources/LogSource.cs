@@ -1,7 +1,6 @@
+using Wiber.Admin.Logs;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Logs;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
 

@@ -1,5 +1,4 @@
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Tui.Monitor.Events;
 
 namespace Wiber.Tui.Monitor.Sources;

@@ -1,5 +1,5 @@
+using Wiber.Admin.Processes;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Tui.Monitor.Actions;

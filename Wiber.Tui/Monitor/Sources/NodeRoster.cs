@@ -1,8 +1,7 @@
+using Wiber.Admin.Processes;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
+using Wiber.Platform.Files;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
 

@@ -1,7 +1,8 @@
+using Wiber.Admin.Diagnostics;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 

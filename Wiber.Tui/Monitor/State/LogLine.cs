@@ -1,4 +1,4 @@
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Tui.Monitor.State;
 
@@ -29,7 +29,7 @@ internal sealed record LogLine(DateTimeOffset? Time, string Level, string Text)
         DateTimeOffset? time = null;
         string level = "";
         int blank = kept.IndexOf(' ', StringComparison.Ordinal);
-        if (blank > 0 && Instant.TryParse(kept.AsSpan(0, blank), out DateTimeOffset parsed))
+        if (blank > 0 && InstantText.TryParse(kept.AsSpan(0, blank), out DateTimeOffset parsed))
         {
             time = parsed;
             rest = kept[(blank + 1)..];

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using Wiber.Client.Api;
-using Wiber.Client.Diagnostics;
+using Wiber.Admin.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Keys;

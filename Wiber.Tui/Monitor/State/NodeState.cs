@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Client.Processes;
 
 namespace Wiber.Tui.Monitor.State;

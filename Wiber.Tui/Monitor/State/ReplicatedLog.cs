@@ -1,5 +1,3 @@
-using Wiber.Client.Api;
-
 namespace Wiber.Tui.Monitor.State;
 
 /// <summary>Compares the logs of the nodes, as each has last reported its own.</summary>

@@ -1,7 +1,9 @@
 using System.Globalization;
-using Wiber.Client.Files;
+using Wiber.Platform;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Files;
 
-namespace Wiber.Client.Backups;
+namespace Wiber.Admin.Backups;
 
 /// <summary>Deletes old backups of one cluster. It touches only files with a generated name and that cluster's ID.</summary>
 internal static class BackupRotation

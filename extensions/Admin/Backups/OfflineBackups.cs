@@ -1,13 +1,16 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Services;
+using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
-using Wiber.Client.Services;
-using Wiber.Client.Text;
+using Wiber.Platform.Backups;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Processes;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Backups;
+namespace Wiber.Admin.Backups;
 
 /// <summary>
 /// Backs up the data directory of a stopped node, and restores one from a backup. It runs the node executable, which is the

@@ -1,11 +1,13 @@
 using System.ComponentModel;
 using System.Diagnostics;
+using Wiber.Admin.Processes;
+using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
-using Wiber.Client.Text;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Backups;
+namespace Wiber.Admin.Backups;
 
 /// <summary>Restores a backup into a temporary directory, so that verification and restore cannot disagree.</summary>
 internal static class TrialRestore

@@ -1,8 +1,10 @@
 using Tomlyn.Syntax;
-using Wiber.Client.Files;
-using Wiber.Client.Text;
+using Wiber.Client.Configuration;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Configuration;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Configuration;
+namespace Wiber.Admin.Configuration;
 
 /// <summary>
 /// Adds and removes nodes in the text of a cluster.toml. Comments, blank lines, line endings and all other content are

@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text;
+using Wiber.Client.Configuration;
 
-namespace Wiber.Client.Configuration;
+namespace Wiber.Admin.Configuration;
 
 /// <summary>Generates a commented starter cluster.toml for nodes on the local machine.</summary>
 internal static class ClusterConfigTemplate

@@ -1,8 +1,10 @@
 using System.Text;
 using Tomlyn.Syntax;
-using Wiber.Client.Files;
+using Wiber.Client.Configuration;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Configuration;
 
-namespace Wiber.Client.Configuration;
+namespace Wiber.Admin.Configuration;
 
 /// <summary>Serializes a cluster configuration as cluster.toml.</summary>
 internal static class ClusterConfigWriter

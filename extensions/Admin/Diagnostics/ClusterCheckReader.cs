@@ -1,6 +1,8 @@
-using Wiber.Client.Api;
+using Wiber.Client;
+using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Admin.Diagnostics;
 
 /// <summary>Surveys a cluster for doctor, alerts and the views. Unlike a health probe, it waits for every node.</summary>
 internal static class ClusterCheckReader

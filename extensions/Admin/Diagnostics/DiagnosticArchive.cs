@@ -3,12 +3,13 @@ using System.IO.Compression;
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
-using Wiber.Client.Api;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Logs;
+using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Logs;
+using Wiber.Platform.Files;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Admin.Diagnostics;
 
 /// <summary>
 /// Collects the status, topics, settings and node logs of a cluster in a zip file. The file contains no messages and no secrets.

@@ -1,11 +1,18 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Setup;
+using Wiber.Client;
 using Wiber.Client.Configuration;
+using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
-using Wiber.Client.Setup;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
+using Wiber.Protocol.Security;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Admin.Diagnostics;
 
 /// <summary>Runs health checks on this machine, and on the ports, directories, certificates and exit reasons of its nodes.</summary>
 /// <param name="config">The cluster configuration.</param>

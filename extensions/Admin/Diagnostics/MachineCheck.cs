@@ -1,10 +1,12 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
+using Wiber.Client.Diagnostics;
+using Wiber.Platform.Files;
+using Wiber.Platform.Processes;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Admin.Diagnostics;
 
 /// <summary>Judges what nodes find on this machine: runtime, program, limits of the system.</summary>
 internal sealed class MachineCheck(ClusterConfig config, IReadOnlyList<NodeConfig> localNodes, IClusterAdvice advice)

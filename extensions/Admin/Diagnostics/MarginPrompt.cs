@@ -1,4 +1,6 @@
-namespace Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
+
+namespace Wiber.Admin.Diagnostics;
 
 internal static class MarginPrompt
 {

@@ -1,6 +1,6 @@
-using Wiber.Client.Api;
+using Wiber.Client;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Admin.Diagnostics;
 
 /// <summary>Queries the status of every node of a cluster.</summary>
 internal static class NodeAnswers

@@ -1,8 +1,12 @@
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
+using Wiber.Client.Diagnostics;
 using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Diagnostics;
+namespace Wiber.Admin.Diagnostics;
 
 /// <summary>Judges the place of a node on this machine: its ports, its folder, the disk below it.</summary>
 internal sealed class PlaceCheck(ClusterConfig config, NodeConfig node, IClusterAdvice advice)

@@ -1,11 +1,13 @@
 using System.Diagnostics;
 using System.Globalization;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Logs;
-using Wiber.Client.Reading;
+using Wiber.Admin.Logs;
+using Wiber.Admin.Reading;
+using Wiber.Client;
+using Wiber.Client.Configuration;
+using Wiber.Client.Faults;
+using Wiber.Protocol.Faults;
 
-namespace Wiber.Client.Faults;
+namespace Wiber.Admin.Faults;
 
 /// <summary>Runs a <see cref="DeliveryCheck"/>: waits for the group, collects the facts, and writes the timeline of a failure.</summary>
 /// <remarks>
@@ -62,7 +64,7 @@ internal sealed class DeliveryAssertion(FaultControl faults, DeliveryCheck check
 
         var logs = new Dictionary<string, List<string>>();
         var elections = new List<RaftEvent>();
-        foreach (Configuration.NodeConfig node in faults.Config.Nodes)
+        foreach (NodeConfig node in faults.Config.Nodes)
         {
             List<string> lines = logs[node.Id] = [];
             try

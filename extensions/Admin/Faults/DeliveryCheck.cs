@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using Wiber.Client.Api;
 
 namespace Wiber.Client.Faults;
 
@@ -48,7 +47,7 @@ public sealed class DeliveryAssertionException : Exception
 /// <param name="Repeated">The names with several results, if the check forbids that.</param>
 /// <param name="Reordered">The names whose result came after that of a later message, if the check forbids that.</param>
 /// <param name="Findings">The first reasons why the check failed.</param>
-internal sealed record DeliveryVerdict(string Summary, string[] Lost, string[] Repeated, string[] Reordered, Finding[] Findings)
+internal sealed record DeliveryVerdict(string Summary, string[] Lost, string[] Repeated, string[] Reordered, DeliveryFinding[] Findings)
 {
     private const int FindingsShown = 3;
 
@@ -66,7 +65,7 @@ internal sealed record DeliveryVerdict(string Summary, string[] Lost, string[] R
 }
 
 /// <summary>One reason why a check failed, and the steps that led to it.</summary>
-internal sealed record Finding(string Cause, string[] Steps);
+internal sealed record DeliveryFinding(string Cause, string[] Steps);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(DeliveryVerdict))]

@@ -1,7 +1,8 @@
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Client.Faults;
+using Wiber.Protocol.Faults;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Faults;
+namespace Wiber.Admin.Faults;
 
 /// <summary>Compares what was acknowledged, stored and delivered with an application's results. It does no I/O.</summary>
 internal sealed class DeliveryComparison
@@ -10,7 +11,7 @@ internal sealed class DeliveryComparison
 
     private readonly DeliveryCheck _check;
     private readonly ILookup<string, Message> _stored;
-    private readonly List<Finding> _findings = [];
+    private readonly List<DeliveryFinding> _findings = [];
 
     /// <param name="check">The check.</param>
     /// <param name="messages">The stored messages, in the order of each partition.</param>
@@ -33,24 +34,24 @@ internal sealed class DeliveryComparison
         string[] repeated = [.. counts.Where(each => check.Once && each.Value > 1).Select(each => each.Key)];
         string[] reordered = check.InOrder ? FindReordered(results) : [];
 
-        _findings.AddRange(obstacles.Concat(FindFaultProblems(record.Rules)).Select(text => new Finding(TerminalText.Escape(text), [])));
+        _findings.AddRange(obstacles.Concat(FindFaultProblems(record.Rules)).Select(text => new DeliveryFinding(TerminalText.Escape(text), [])));
         if (messages.Count == 0)
         {
-            _findings.Add(new Finding($"The test proved nothing: {check.Topic} has no message since the faults were last cleared.", []));
+            _findings.Add(new DeliveryFinding($"The test proved nothing: {check.Topic} has no message since the faults were last cleared.", []));
         }
 
         if (check is { Group: not null, Results: null } && (check.Once || check.InOrder))
         {
-            _findings.Add(new Finding($"The test proved nothing about {check.Group}: specify its results, or omit the group to check only the producer.", []));
+            _findings.Add(new DeliveryFinding($"The test proved nothing about {check.Group}: specify its results, or omit the group to check only the producer.", []));
         }
         else if (check is { InOrder: true, Results: null, Expected: null })
         {
-            _findings.Add(new Finding("The test proved nothing about the order: it has neither results nor expected names.", []));
+            _findings.Add(new DeliveryFinding("The test proved nothing about the order: it has neither results nor expected names.", []));
         }
 
         if (check.Expected is null && History.CountWithoutPositions() is var acknowledged && acknowledged > all.Length)
         {
-            _findings.Add(new Finding(
+            _findings.Add(new DeliveryFinding(
                 $"{acknowledged} messages were acknowledged, some with acks=leader, but only {all.Length} are stored. Specify the expected names to find them.", []));
         }
 
@@ -58,7 +59,7 @@ internal sealed class DeliveryComparison
         Explain(lost, ExplainLoss);
         Explain(repeated, name => $"has {counts[name]} results: {ExplainRepeat(name)}");
         Explain(reordered, _ => "has its result after that of a later message with the same key and partition");
-        _findings.AddRange(History.FindMissing().Take(FindingsPerKindMax).Select(position => new Finding(
+        _findings.AddRange(History.FindMissing().Take(FindingsPerKindMax).Select(position => new DeliveryFinding(
             $"{position} was acknowledged, but is no longer stored. Retention, compaction or a deletion has removed it.", [])));
 
         string summary = $"{check.Topic}: {sent.Length} sent, {named.Length} stored, {results.Length} results. Lost: {List(lost)}."
@@ -105,7 +106,7 @@ internal sealed class DeliveryComparison
         {
             Message[] copies = [.. _stored[name].Take(FindingsPerKindMax)];
             Suspects.AddRange(copies);
-            _findings.Add(new Finding($"\"{DeliveryHistory.Shorten(name)}\" {explain(name)}.", History.Trace(copies)));
+            _findings.Add(new DeliveryFinding($"\"{DeliveryHistory.Shorten(name)}\" {explain(name)}.", History.Trace(copies)));
         }
     }
 

@@ -1,9 +1,10 @@
 using System.Globalization;
-using Wiber.Client.Api;
-using Wiber.Client.Messages;
-using Wiber.Client.Text;
+using Wiber.Client.Faults;
+using Wiber.Protocol.Faults;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Faults;
+namespace Wiber.Admin.Faults;
 
 /// <summary>Describes the recorded faults and events of one topic, with the names that a check gives its messages.</summary>
 internal sealed class DeliveryHistory

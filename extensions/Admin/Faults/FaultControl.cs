@@ -1,10 +1,14 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
-using Wiber.Client.Api;
+using Wiber.Admin.Processes;
+using Wiber.Client;
 using Wiber.Client.Configuration;
+using Wiber.Client.Faults;
 using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Faults;
 
-namespace Wiber.Client.Faults;
+namespace Wiber.Admin.Faults;
 
 /// <summary>Adds faults to a cluster, reads their record, and runs a test's code at held points.</summary>
 internal sealed class FaultControl(ClusterConfig config, WiberClient client)

@@ -1,10 +1,14 @@
 using System.Diagnostics;
-using Wiber.Client.Api;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Processes;
+using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
+using Wiber.Client.Faults;
 using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Faults;
+namespace Wiber.Admin.Faults;
 
 /// <summary>The part of fault injection that needs the nodes' processes and files: losing a disk, and undoing every fault.</summary>
 internal sealed class NodeRecovery(FaultControl faults, NodeProcessOptions? options = null)

@@ -1,7 +1,7 @@
 using System.Net;
-using Wiber.Client.Api;
+using Wiber.Client.Faults;
 
-namespace Wiber.Client.Faults;
+namespace Wiber.Admin.Faults;
 
 /// <summary>Writes the timeline of a failed check as one HTML file without scripts or links. Every text is encoded.</summary>
 internal static class TimelinePage

@@ -1,8 +1,7 @@
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 
-namespace Wiber.Client.Importing;
+namespace Wiber.Admin.Importing;
 
 /// <summary>
 /// Decides which chunks of an import share a request. Large requests are faster, but must not change which messages are stored,

@@ -1,8 +1,7 @@
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 
-namespace Wiber.Client.Importing;
+namespace Wiber.Admin.Importing;
 
 /// <summary>
 /// Decodes the fields of a line that are not text: a binary key, and headers that repeat or are null or binary.

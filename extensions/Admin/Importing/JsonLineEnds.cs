@@ -1,4 +1,4 @@
-namespace Wiber.Client.Importing;
+namespace Wiber.Admin.Importing;
 
 /// <summary>
 /// Finds where messages in JSON end: with their line; and in an array, which begins a line and may take many, behind each item.

@@ -1,9 +1,8 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
-using Wiber.Client.Api;
 
-namespace Wiber.Client.Importing;
+namespace Wiber.Admin.Importing;
 
 /// <summary>The fields of a message in JSON. Those up to <see cref="Headers"/> can also come from the template.</summary>
 internal enum LineField

@@ -1,13 +1,12 @@
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Importing;
+namespace Wiber.Admin.Importing;
 
 /// <summary>Decodes the times of a line. Each method returns null if the field is missing or invalid.</summary>
 internal static class JsonLineTimes
 {
     public static DateTimeOffset? Read(in JsonLineFields fields, LineField field) =>
-        fields.Text(field) is { } text && Instant.TryParse(text, out DateTimeOffset time) ? time : null;
+        fields.Text(field) is { } text && InstantText.TryParse(text, out DateTimeOffset time) ? time : null;
 
     public static TimeSpan? ReadDelay(in JsonLineFields fields) =>
         fields.Number(LineField.DelayMs) is >= 0 and double ms && ms <= PlannedDelivery.DelayMax.TotalMilliseconds

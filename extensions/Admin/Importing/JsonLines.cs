@@ -1,10 +1,10 @@
 using System.Text.Json;
 using System.Text.Unicode;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Importing;
+namespace Wiber.Admin.Importing;
 
 /// <summary>
 /// A line is a message in JSON, as the API takes it and as <c>wiber receive --json</c> prints it; what only a stored message has,

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Importing;
+namespace Wiber.Admin.Importing;
 
 /// <summary>A line of the input.</summary>
 /// <param name="Number">Where it begins, from 1.</param>

@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using Wiber.Client.Api;
+using Wiber.Admin.Publishing;
 using Wiber.Client.Publishing;
 
-namespace Wiber.Client.Importing;
+namespace Wiber.Admin.Importing;
 
 /// <summary>
 /// Parses a stream into one message per line and queues them in a <see cref="MessageBatcher{TState}"/>. A chunk of lines is

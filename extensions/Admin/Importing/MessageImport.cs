@@ -1,10 +1,9 @@
 using System.Text;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
+using Wiber.Client;
 using Wiber.Client.Publishing;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Importing;
+namespace Wiber.Admin.Importing;
 
 /// <summary>Turns files and streams into messages of a topic. <c>wiber send</c> and the dashboard's upload both use it.</summary>
 /// <param name="topic">The topic.</param>

@@ -2,8 +2,7 @@ using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Wiber.Client.Api;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 using Wiber.Client.Security;
 
 namespace Wiber.Client.Kafka;

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Wiber.Client.Configuration;
-using Wiber.Client.Text;
+using Wiber.Protocol.Configuration;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Client.Kafka;
 

@@ -1,10 +1,14 @@
 using System.Diagnostics;
-using Wiber.Client.Api;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Services;
+using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
-using Wiber.Client.Services;
+using Wiber.Platform.Files;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Lifecycle;
+namespace Wiber.Admin.Lifecycle;
 
 /// <summary>Starts and stops all nodes of a cluster on this machine.</summary>
 /// <param name="config">The cluster configuration.</param>

@@ -1,12 +1,12 @@
 using System.Diagnostics;
-using Wiber.Client.Api;
+using Wiber.Admin.Configuration;
+using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
-using Wiber.Client.Processes;
-using Wiber.Client.Security;
-using Wiber.Client.Setup;
+using Wiber.Client.Problems;
+using Wiber.Platform.Processes;
+using Wiber.Platform.Security;
 
-namespace Wiber.Client.Lifecycle;
+namespace Wiber.Admin.Lifecycle;
 
 /// <summary>
 /// Creates a cluster whose nodes run on other hosts, and records its id in cluster.toml. It acts only while every node responds,

@@ -1,10 +1,12 @@
 using System.Diagnostics;
 using System.Globalization;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Files;
 
-namespace Wiber.Client.Lifecycle;
+namespace Wiber.Admin.Lifecycle;
 
 /// <summary>
 /// Creates disposable clusters for experiments and tests, in a temporary directory on free loopback ports. A watchdog process

@@ -1,11 +1,14 @@
 using System.Diagnostics;
 using System.Net.Sockets;
-using Wiber.Client.Api;
+using Wiber.Admin.Processes;
+using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Client.Security;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Lifecycle;
+namespace Wiber.Admin.Lifecycle;
 
 /// <summary>
 /// Controls a node wherever it runs, and reports only effects that it has confirmed. A process on this machine gets signals, or

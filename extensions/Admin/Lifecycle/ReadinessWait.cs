@@ -1,9 +1,9 @@
 using System.Diagnostics;
-using Wiber.Client.Api;
+using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 
-namespace Wiber.Client.Lifecycle;
+namespace Wiber.Admin.Lifecycle;
 
 /// <summary>
 /// Waits until started nodes return 200 on <c>/readyz</c>. A node that does not keeps running, because starting it can be the first

@@ -1,5 +1,6 @@
 using System.Diagnostics;
-using Wiber.Client.Api;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 

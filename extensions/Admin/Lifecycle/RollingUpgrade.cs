@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-
-namespace Wiber.Client.Lifecycle;
+namespace Wiber.Admin.Lifecycle;
 
 /// <summary>Decides whether nodes can be upgraded one at a time. A node of this build rejects the peers of releases before 0.8.0.</summary>
 internal static class RollingUpgrade

@@ -1,7 +1,9 @@
+using Wiber.Admin.Configuration;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Platform;
+using Wiber.Platform.Processes;
 
-namespace Wiber.Client.Lifecycle;
+namespace Wiber.Admin.Lifecycle;
 
 /// <summary>The Raft timers of a cluster that people watch.</summary>
 internal static class SlowMotion

@@ -1,6 +1,5 @@
 using System.Diagnostics;
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Client.Lifecycle;
 

@@ -1,8 +1,7 @@
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Lifecycle;
+namespace Wiber.Admin.Lifecycle;
 
 /// <summary>Detects an outdated cluster.toml, which would direct commands at the wrong nodes.</summary>
 internal static class StaleConfig

@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-
-namespace Wiber.Client.Lifecycle;
+namespace Wiber.Admin.Lifecycle;
 
 /// <summary>The time that started nodes have to become ready.</summary>
 /// <param name="timeout">The time.</param>

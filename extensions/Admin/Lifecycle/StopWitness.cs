@@ -1,8 +1,8 @@
-using Wiber.Client.Api;
+using Wiber.Admin.Logs;
+using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Logs;
 
-namespace Wiber.Client.Lifecycle;
+namespace Wiber.Admin.Lifecycle;
 
 /// <summary>
 /// Confirms the stop of a node whose host does not refuse connections, as with Windows Firewall. It follows the node's log: a node

@@ -1,8 +1,8 @@
 using System.Text.Json;
-using Wiber.Client.Api;
+using Wiber.Client;
 using Wiber.Client.Configuration;
 
-namespace Wiber.Client.Logs;
+namespace Wiber.Admin.Logs;
 
 /// <summary>The response of <c>GET /v1/nodes/{id}/log</c>: one <see cref="LogChunk"/> per line.</summary>
 internal sealed class LogStream(Uri node, HttpResponseMessage response, TimeSpan? silenceMax = null) : IDisposable

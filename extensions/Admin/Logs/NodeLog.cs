@@ -1,9 +1,11 @@
 using System.Runtime.CompilerServices;
-using Wiber.Client.Api;
+using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Platform.Logs;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Logs;
+namespace Wiber.Admin.Logs;
 
 /// <summary>
 /// Reads a node's log: from its file if the node runs on this machine, and otherwise over the API, which requires an admin token

@@ -1,6 +1,7 @@
 using System.Diagnostics;
+using Wiber.Platform.Measuring;
 
-namespace Wiber.Client.Measuring;
+namespace Wiber.Admin.Measuring;
 
 /// <summary>
 /// Generates publish load from concurrent producers, at maximum speed or at a fixed rate, and measures latency. At a fixed

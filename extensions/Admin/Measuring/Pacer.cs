@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Wiber.Client.Measuring;
+namespace Wiber.Admin.Measuring;
 
 /// <summary>
 /// Releases waiters at their times, from a thread of its own. The timers of <see cref="Task.Delay(TimeSpan)"/> advance in steps

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Wiber.Client.Configuration;
 
-namespace Wiber.Client.Members;
+namespace Wiber.Admin.Members;
 
 /// <summary>Chooses the ports of a new node: behind those of the others, neither named in cluster.toml nor taken here.</summary>
 internal static class NextPorts

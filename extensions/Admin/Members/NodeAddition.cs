@@ -1,11 +1,17 @@
 using System.Diagnostics;
-using Wiber.Client.Api;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Security;
+using Wiber.Admin.Setup;
+using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
-using Wiber.Client.Security;
 using Wiber.Client.Setup;
+using Wiber.Platform.Processes;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Members;
+namespace Wiber.Admin.Members;
 
 /// <summary>
 /// Adds a node: writes it to cluster.toml, starts it, asks the leader to add it, and waits until it has caught up. For a node

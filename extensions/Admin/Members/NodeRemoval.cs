@@ -1,9 +1,11 @@
-using Wiber.Client.Api;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Services;
+using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
-using Wiber.Client.Services;
+using Wiber.Platform.Processes;
 
-namespace Wiber.Client.Members;
+namespace Wiber.Admin.Members;
 
 /// <summary>
 /// Removes a node: asks the leader to remove it, stops its process, and deletes it from cluster.toml. If interrupted, running

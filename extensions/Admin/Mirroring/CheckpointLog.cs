@@ -2,10 +2,10 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Wiber.Client.Api;
-using Wiber.Client.Messages;
+using Wiber.Client;
+using Wiber.Protocol.Messages;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>
 /// The compacted topic on the target that holds a <see cref="MirrorCheckpoint"/> under the key <c>TOPIC/PARTITION</c>, and a

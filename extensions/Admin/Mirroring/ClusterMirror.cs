@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
-using Wiber.Client.Api;
-using Wiber.Client.Messages;
+using Wiber.Client.Mirroring;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>
 /// Mirrors topics from one live cluster to another, preserving partitions, settings, keys, headers, timestamps and consumer
@@ -202,7 +201,7 @@ internal sealed class ClusterMirror
 
     private async Task PairAsync(string topic, ConcurrentBag<PartitionPair> pairs, CancellationToken cancellationToken)
     {
-        TopicState source = await _context.Source.FindTopicAsync(topic, cancellationToken).ConfigureAwait(false)
+        MirrorTopicState source = await _context.Source.FindTopicAsync(topic, cancellationToken).ConfigureAwait(false)
             ?? throw MirrorErrors.Changed(topic);
         source = source with
         {

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
+using Wiber.Admin.Mirroring;
 
 namespace Wiber.Client.Mirroring;
 
@@ -127,7 +126,7 @@ internal sealed class CutoverCheck
 
     private async Task CheckTopicAsync(string topic, CancellationToken cancellationToken)
     {
-        TopicState source = await _context.Source.FindTopicAsync(topic, cancellationToken).ConfigureAwait(false)
+        MirrorTopicState source = await _context.Source.FindTopicAsync(topic, cancellationToken).ConfigureAwait(false)
             ?? throw MirrorErrors.Changed(topic);
         if (await _context.Target.FindTopicAsync(topic, cancellationToken).ConfigureAwait(false) is not { } target
             || target.Description.Partitions.Count < source.Description.Partitions.Count)

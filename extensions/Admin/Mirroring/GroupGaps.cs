@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Finds the messages that a group has not read on the source, and will not receive on the target, and the reverse.</summary>
 internal static class GroupGaps

@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Copies the offsets of consumer groups.</summary>
 internal sealed class GroupMirror(MirrorContext context)

@@ -1,9 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Wiber.Client.Api;
-using Wiber.Client.Mirroring;
+using Wiber.Client;
 
-namespace Wiber.Client;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Describes a topic of a Kafka cluster.</summary>
 /// <param name="TopicId">The topic id, or null if the brokers are too old to have one.</param>

@@ -1,7 +1,6 @@
 using System.Text.Json.Serialization;
-using Wiber.Client.Api;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>
 /// The progress of one partition, and the topics that its offsets belong to. It is stored as JSON on the target.

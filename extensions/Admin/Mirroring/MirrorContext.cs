@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Specifies what a <see cref="ClusterMirror"/> copies.</summary>
 internal sealed record MirrorOptions

@@ -3,11 +3,10 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using Wiber.Client.Api;
-using Wiber.Client.Kafka;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Creates, recognizes and compares the copies of messages.</summary>
 internal static class MirrorCopy

@@ -1,7 +1,7 @@
 using System.Globalization;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Describes how far a mirror is, and how long it will take.</summary>
 /// <param name="mirror">The mirror, which is about to start copying.</param>

@@ -1,8 +1,9 @@
 using System.Runtime.CompilerServices;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
+using Wiber.Client;
+using Wiber.Client.Kafka;
+using Wiber.Client.Mirroring;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Reads from one side of a mirror, and hides the differences between Wiber and Kafka.</summary>
 internal sealed class MirroredCluster(MirrorSide side, string name, int voters = 1)
@@ -66,9 +67,9 @@ internal sealed class MirroredCluster(MirrorSide side, string name, int voters =
     }
 
     /// <summary>Returns a topic, or null if it does not exist. The description is at least as new as the identity.</summary>
-    public async Task<TopicState?> FindTopicAsync(string topic, CancellationToken cancellationToken) =>
+    public async Task<MirrorTopicState?> FindTopicAsync(string topic, CancellationToken cancellationToken) =>
         await IdentifyAsync(topic, cancellationToken).ConfigureAwait(false) is { } identity
-            ? new TopicState(await Client.GetTopicAsync(topic, cancellationToken).ConfigureAwait(false), identity)
+            ? new MirrorTopicState(await Client.GetTopicAsync(topic, cancellationToken).ConfigureAwait(false), identity)
             : null;
 
     /// <summary>Returns the guarantees of a topic, and its Kafka configs that have no Wiber setting.</summary>
@@ -211,7 +212,7 @@ internal sealed class MirroredCluster(MirrorSide side, string name, int voters =
 
 /// <summary>Represents the source or target cluster of a mirror.</summary>
 /// <param name="Client">The client of the cluster.</param>
-/// <param name="IsKafka">Whether it is a Kafka cluster; see <see cref="Kafka.KafkaBridge"/>.</param>
+/// <param name="IsKafka">Whether it is a Kafka cluster; see <see cref="KafkaBridge"/>.</param>
 internal sealed record MirrorSide(WiberClient Client, bool IsKafka)
 {
     /// <summary>

@@ -1,7 +1,6 @@
 using System.Globalization;
-using Wiber.Client.Api;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>
 /// Mirrors one partition, batch by batch. Its checkpoint is stored on the target, so mirroring resumes after any failure without
@@ -155,8 +154,8 @@ internal sealed class MirroredPartition
         MirrorCheckpoint after = before.After(messages[end - 1].Offset, messages[end - 1]) with { Returned = _returned.Last };
         try
         {
-            WriteResult result = copies.Count == 0
-                ? new WriteResult(after, 0)
+            WrittenCopies result = copies.Count == 0
+                ? new WrittenCopies(after, 0)
                 : await _writer.WriteAsync(copies, bytes, before, after, cancellationToken).ConfigureAwait(false);
             CopiedCount += result.StoredCount ?? 0;
             _checkpoint = result.Checkpoint;

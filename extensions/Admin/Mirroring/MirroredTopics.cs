@@ -1,8 +1,8 @@
 using System.Globalization;
-using Wiber.Client.Api;
+using Wiber.Client;
 using Wiber.Client.Messages;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Creates topics on the target with the source's settings, and warns about every setting that differs.</summary>
 internal sealed class MirroredTopics(MirrorContext context)

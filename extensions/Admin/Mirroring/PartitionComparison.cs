@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Security.Cryptography;
-using Wiber.Client.Api;
+using Wiber.Client.Mirroring;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Reads a partition from both clusters, and matches each copy with its original.</summary>
 internal sealed class PartitionComparison

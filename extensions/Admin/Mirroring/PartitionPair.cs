@@ -1,16 +1,15 @@
 using System.Globalization;
-using Wiber.Client.Api;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>A source partition and its target partition, as they were when the mirror loaded its state.</summary>
-internal sealed class PartitionPair(MirrorContext context, TopicState source, TopicState target, int partition)
+internal sealed class PartitionPair(MirrorContext context, MirrorTopicState source, MirrorTopicState target, int partition)
 {
     public MirrorContext Context => context;
 
-    public TopicState Source => source;
+    public MirrorTopicState Source => source;
 
-    public TopicState Target => target;
+    public MirrorTopicState Target => target;
 
     public string Topic => source.Name;
 

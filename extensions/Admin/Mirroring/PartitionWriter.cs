@@ -1,7 +1,7 @@
 using System.Net;
-using Wiber.Client.Api;
+using Wiber.Client;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>
 /// Writes the copies of a partition and its checkpoint: in one transaction if the target has transactions, and otherwise the
@@ -49,7 +49,7 @@ internal sealed class PartitionWriter(PartitionPair pair, CheckpointLog log, Mir
     /// <param name="cancellationToken">The token to cancel the operation.</param>
     /// <exception cref="WiberApiException">The target rejected the copies.</exception>
     /// <exception cref="ArgumentException">A copy exceeds a limit.</exception>
-    public async Task<WriteResult> WriteAsync(
+    public async Task<WrittenCopies> WriteAsync(
         List<OutgoingMessage> copies,
         int bytes,
         MirrorCheckpoint before,
@@ -61,7 +61,7 @@ internal sealed class PartitionWriter(PartitionPair pair, CheckpointLog log, Mir
             ReadOnlyMemory<byte> frame = WiberClient.EncodeFrame(pair.Topic, pair.Partition, copies, bytes);
             await _transactions.CommitAsync([frame, Encode(after)], cancellationToken).ConfigureAwait(false);
             _stored = after;
-            return new WriteResult(after, copies.Count);
+            return new WrittenCopies(after, copies.Count);
         }
 
         PublishIdentity identity = Identify(before, copies[0]);
@@ -73,7 +73,7 @@ internal sealed class PartitionWriter(PartitionPair pair, CheckpointLog log, Mir
 
             // The sequence number is taken, but the target has no copies for it.
             _generation += recovered.Next == before.Next ? 1 : 0;
-            return new WriteResult(recovered, StoredCount: null);
+            return new WrittenCopies(recovered, StoredCount: null);
         }
 
         int count = result.Status == "duplicate" ? copies.Count : result.StoredCount ?? copies.Count;
@@ -83,7 +83,7 @@ internal sealed class PartitionWriter(PartitionPair pair, CheckpointLog log, Mir
             await SaveAsync(after, cancellationToken).ConfigureAwait(false);
         }
 
-        return new WriteResult(after, count);
+        return new WrittenCopies(after, count);
     }
 
     private ReadOnlyMemory<byte> Encode(MirrorCheckpoint checkpoint) => WiberClient.EncodeFrame(
@@ -122,4 +122,4 @@ internal sealed class PartitionWriter(PartitionPair pair, CheckpointLog log, Mir
 /// <summary>The result of writing copies.</summary>
 /// <param name="Checkpoint">The checkpoint to continue from.</param>
 /// <param name="StoredCount">The number of copies stored, or null if the checkpoint had to be recovered from the target.</param>
-internal readonly record struct WriteResult(MirrorCheckpoint Checkpoint, int? StoredCount);
+internal readonly record struct WrittenCopies(MirrorCheckpoint Checkpoint, int? StoredCount);

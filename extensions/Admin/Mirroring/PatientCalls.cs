@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Repeats what fails for now, such as while a cluster is restarted, however long that takes.</summary>
 /// <param name="who">Who waits then, for the user.</param>

@@ -1,7 +1,6 @@
 using System.Globalization;
-using Wiber.Client.Api;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Handles the delayed messages that are still waiting on the source.</summary>
 internal static class PendingDelays

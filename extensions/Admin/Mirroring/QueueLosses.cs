@@ -1,6 +1,4 @@
-using Wiber.Client.Api.Groups;
-
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Finds the jobs that a target would forget or run wrongly, because a mirror copies only a queue's offsets.</summary>
 internal static class QueueLosses

@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Determines where the mirror of a partition continues. It only reads.</summary>
 internal static class ResumePoint

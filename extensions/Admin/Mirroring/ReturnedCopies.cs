@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>
 /// Recognizes the source messages that an opposite mirror copied from the target, so that they are not copied back. Unless a

@@ -1,8 +1,7 @@
-using Wiber.Client.Api;
 using Wiber.Client.Reading;
 using Wiber.Client.Transport.Policy;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Fetches the pages of a source partition in order, and confirms that each one continues the earlier ones.</summary>
 internal sealed class SourceReader(PartitionPair pair, MirrorCheckpoint checkpoint, bool isFollowing)

@@ -1,8 +1,7 @@
 using System.Text;
-using Wiber.Client.Api;
-using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Checks the schedules of the mirrored topics. The mirror does not copy them, because both clusters would then publish.</summary>
 internal static class SourceSchedules

@@ -1,6 +1,6 @@
-using Wiber.Client.Api.Groups;
+using Wiber.Client;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>
 /// Copies the policy of a queue with a rate limit or a deadline to start. A queue accepts no offsets, so the copy is deleted

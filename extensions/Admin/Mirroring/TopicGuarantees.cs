@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>How a topic replicates messages and which timestamps it accepts, in Kafka's terms.</summary>
 /// <param name="Replicas">The lowest replica count among its partitions.</param>

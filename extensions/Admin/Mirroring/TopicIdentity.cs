@@ -1,7 +1,6 @@
 using System.Globalization;
-using Wiber.Client.Api;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>Identifies one incarnation of a topic, as far as its cluster can.</summary>
 /// <param name="Cluster">The name of a Wiber cluster, or the id of a Kafka cluster.</param>
@@ -28,7 +27,7 @@ internal sealed record TopicIdentity(string Cluster, string? History, string? To
 }
 
 /// <summary>A topic on one side of a mirror.</summary>
-internal sealed record TopicState(TopicDescription Description, TopicIdentity Identity)
+internal sealed record MirrorTopicState(TopicDescription Description, TopicIdentity Identity)
 {
     public string Name => Description.Topic;
 

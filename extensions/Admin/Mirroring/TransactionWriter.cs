@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Net;
-using Wiber.Client.Api;
+using Wiber.Client;
 
-namespace Wiber.Client.Mirroring;
+namespace Wiber.Admin.Mirroring;
 
 /// <summary>
 /// Commits batches in transactions on the target. A transactional id has one transaction in flight, so the writes that queue

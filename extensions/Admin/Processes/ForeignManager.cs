@@ -1,7 +1,8 @@
 using System.Runtime.Versioning;
-using Wiber.Client.Files;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>Detects nodes that another account or a custom systemd unit runs. They have no install record.</summary>
 [SupportedOSPlatform("linux")]

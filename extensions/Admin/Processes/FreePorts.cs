@@ -1,8 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
+using Wiber.Admin.Configuration;
 using Wiber.Client.Configuration;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>
 /// Finds unused ports for clusters that must not conflict with other programs. The ports are outside the ephemeral port range,

@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>
 /// Kills the programs of running attempts when this process ends, as a job object does on Windows. A shell reads its targets from

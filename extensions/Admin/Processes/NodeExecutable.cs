@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Wiber.Client.Security;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>
 /// Locates the node executable: at the path in WIBER_NODE, otherwise near the running program, otherwise next to the installed

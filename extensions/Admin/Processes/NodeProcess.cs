@@ -1,11 +1,15 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Services;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
-using Wiber.Client.Services;
+using Wiber.Client.Processes;
+using Wiber.Platform;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>
 /// Controls the process of one local node: start, stop, kill, suspend, resume and state. It finds the process through the pid

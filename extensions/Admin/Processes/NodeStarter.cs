@@ -1,10 +1,13 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
-using Wiber.Client.Api;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Client.Processes;
 

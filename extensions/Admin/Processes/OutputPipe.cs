@@ -5,7 +5,7 @@ using System.IO.Pipes;
 using System.Runtime.InteropServices;
 using System.Text;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>
 /// Reads a program's standard output or error to its end, and closes it. It has its own thread, because a slow reader of the worker's

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>
 /// The runtime ignores SIGPIPE, and programs inherit that, so a loop that is piped into <c>head</c> never ends. A handler that does

@@ -1,4 +1,6 @@
-namespace Wiber.Client.Processes;
+using Wiber.Protocol.Processes;
+
+namespace Wiber.Admin.Processes;
 
 /// <summary>What the system offers to steer another process. Callers have checked the process's identity right before.</summary>
 internal abstract class ProcessControl

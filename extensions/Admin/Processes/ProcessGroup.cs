@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>
 /// The Unix session of an isolated process. It keeps the terminal's signals away, and finds the programs whose parent has exited. On

@@ -3,8 +3,9 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>The programs of one attempt and their descendants. Only <see cref="Guard"/> may overlap with other calls.</summary>
 /// <remarks>If this process exits first, job objects kill them on Windows, and the <see cref="KillSentinel"/> on Linux.</remarks>

@@ -1,9 +1,11 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using Wiber.Client.Files;
+using Wiber.Platform.Files;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Files;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>
 /// A copy of the daemon's files for running nodes, where no update touches it. Without one, Windows would not let anybody replace a

@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>
 /// Where a program of Wiber is: next to the running one; in <c>node/</c> beside that, where a module has one for each system; in the build

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>Counts the signals that reach the programs of this process, such as a terminal's Ctrl+C. Thread-safe.</summary>
 /// <remarks>

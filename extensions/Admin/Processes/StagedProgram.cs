@@ -1,7 +1,8 @@
 using Microsoft.Win32.SafeHandles;
-using Wiber.Client.Files;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Files;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>
 /// A synced copy of a program that will replace the installed one. Each file is renamed over its predecessor, so a power failure

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>A daemon that was just started, and the streams on which it says how that went.</summary>
 /// <param name="Process">The process; its exit code can be asked for.</param>

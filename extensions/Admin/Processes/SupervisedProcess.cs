@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>
 /// A child process with its descendants: the program of a job, an isolated PowerShell, or the worker of a service. On Windows and

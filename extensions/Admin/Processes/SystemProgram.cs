@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>
 /// Locates the programs of the operating system. For a bare name, Process.Start searches the current directory first, where another

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>Operations on the descriptor of a pipe. The caller keeps the handle open.</summary>
 internal static partial class UnixPipe

@@ -3,8 +3,10 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using Microsoft.Win32.SafeHandles;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>Steers processes by <see cref="NodeStopEvent"/>, TerminateProcess and NtSuspendProcess.</summary>
 [SupportedOSPlatform("windows")]

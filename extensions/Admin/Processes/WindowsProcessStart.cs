@@ -5,7 +5,7 @@ using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using System.Text;
 
-namespace Wiber.Client.Processes;
+namespace Wiber.Admin.Processes;
 
 /// <summary>
 /// Starts a process that outlives its starter. The framework gives a child every handle that can be inherited, and a node would

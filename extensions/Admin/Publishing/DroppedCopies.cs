@@ -1,7 +1,6 @@
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Publishing;
+namespace Wiber.Admin.Publishing;
 
 /// <summary>
 /// Collects the copies of stored messages that had no effect, because the topic remembers the ID of a deleted or superseded message.

@@ -1,6 +1,4 @@
-using Wiber.Client.Api;
-
-namespace Wiber.Client.Publishing;
+namespace Wiber.Admin.Publishing;
 
 /// <summary>Collects the duplicates of cancelled jobs, so that a command can publish the other messages before it reports them.</summary>
 internal sealed class DroppedDuplicates

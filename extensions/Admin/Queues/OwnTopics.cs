@@ -1,4 +1,7 @@
-namespace Wiber.Client.Api.Groups;
+using Wiber.Client;
+using Wiber.Client.Consuming.Queues;
+
+namespace Wiber.Admin.Queues;
 
 /// <summary>
 /// The topics and dead letters that belong to queues, which views for people fold into their queue. They are the letters and records of

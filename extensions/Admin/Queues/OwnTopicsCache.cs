@@ -1,4 +1,6 @@
-namespace Wiber.Client.Api.Groups;
+using Wiber.Client;
+
+namespace Wiber.Admin.Queues;
 
 /// <summary>Caches <see cref="OwnTopics"/> for views that refresh, because reading them takes a request per queue. Thread-safe.</summary>
 internal sealed class OwnTopicsCache(WiberClient client)

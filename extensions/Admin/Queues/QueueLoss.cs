@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
-using Wiber.Client.Transport;
+using Wiber.Client;
+using Wiber.Protocol.Transport;
 
-namespace Wiber.Client.Consuming.Queues;
+namespace Wiber.Admin.Queues;
 
 /// <summary>Finds the queues that <see cref="TopicLoss"/> describes.</summary>
 internal static class QueueLoss

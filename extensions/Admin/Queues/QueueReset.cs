@@ -1,7 +1,6 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
+using Wiber.Client;
 
-namespace Wiber.Client.Consuming.Queues;
+namespace Wiber.Admin.Queues;
 
 /// <summary>Resets a group for the CLI and the module, and reports the effects on a queue that its new offsets do not show.</summary>
 internal static class QueueReset

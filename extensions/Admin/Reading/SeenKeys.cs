@@ -1,9 +1,8 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
-using Wiber.Client.Api;
 
-namespace Wiber.Client.Reading;
+namespace Wiber.Admin.Reading;
 
 /// <summary>
 /// The hashes of the keys that a read of current values has returned. Without them, a caller that updates each value would receive its

@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
-using Wiber.Client.Api;
-using Wiber.Client.Transport;
+using Wiber.Client.Reading;
+using Wiber.Protocol.Transport;
 
-namespace Wiber.Client.Reading;
+namespace Wiber.Admin.Reading;
 
 internal sealed partial class TopicReader
 {

@@ -1,9 +1,10 @@
 using System.Runtime.CompilerServices;
-using Wiber.Client.Api;
+using Wiber.Client;
 using Wiber.Client.Messages;
-using Wiber.Client.Transport;
+using Wiber.Client.Reading;
+using Wiber.Protocol.Transport;
 
-namespace Wiber.Client.Reading;
+namespace Wiber.Admin.Reading;
 
 /// <summary>Reads a topic, or follows it through failures without losing or repeating a message.</summary>
 /// <param name="source">The topic to read.</param>

@@ -3,9 +3,11 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Wiber.Client.Files;
+using Wiber.Client.Security;
+using Wiber.Platform.Files;
+using Wiber.Platform.Security;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Admin.Security;
 
 /// <summary>
 /// Manages a simple private certificate authority (CA) in a directory: <c>ca.pem</c>, <c>ca.key</c> and the certificates that

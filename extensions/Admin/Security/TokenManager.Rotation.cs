@@ -1,8 +1,10 @@
 using System.Text;
-using Wiber.Client.Api;
-using Wiber.Client.Files;
+using Wiber.Client;
+using Wiber.Client.Security;
+using Wiber.Platform.Files;
+using Wiber.Platform.Security;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Admin.Security;
 
 internal sealed partial class TokenManager
 {

@@ -1,11 +1,13 @@
 using System.Diagnostics;
 using System.Text;
-using Wiber.Client.Api;
+using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
+using Wiber.Client.Security;
+using Wiber.Platform.Files;
+using Wiber.Platform.Processes;
+using Wiber.Platform.Security;
 
-namespace Wiber.Client.Security;
+namespace Wiber.Admin.Security;
 
 /// <summary>
 /// Creates, lists and revokes tokens in the cluster. Where that is impossible, because no majority is running or the caller has no

@@ -1,11 +1,14 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
+using Wiber.Client;
 using Wiber.Client.Security;
+using Wiber.Platform;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Files;
 
-namespace Wiber.Client.Services;
+namespace Wiber.Admin.Services;
 
 /// <summary>The daily <c>wiber backup --keep</c> of one cluster on this machine.</summary>
 internal sealed class BackupSchedule(ServiceManager services)

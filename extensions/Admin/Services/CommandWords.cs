@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Wiber.Client.Services;
+namespace Wiber.Admin.Services;
 
 /// <summary>Splits the command line of a service into its program and arguments.</summary>
 internal static partial class CommandWords

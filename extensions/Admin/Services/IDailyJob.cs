@@ -1,4 +1,6 @@
-namespace Wiber.Client.Services;
+using Wiber.Platform;
+
+namespace Wiber.Admin.Services;
 
 /// <summary>A command that the operating system runs once a day, and after a boot if it missed a run.</summary>
 internal interface IDailyJob

@@ -1,7 +1,8 @@
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Configuration;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Services;
+namespace Wiber.Admin.Services;
 
 /// <summary>
 /// The install record of a service. It is read from the systemd unit or the Windows registry, so it cannot differ from what the

@@ -1,6 +1,6 @@
 using System.IO.Pipes;
 
-namespace Wiber.Client.Services;
+namespace Wiber.Admin.Services;
 
 /// <summary>
 /// A worker's two anonymous pipes to the service host that started it. Unlike signals, they work alike on Linux and Windows, and

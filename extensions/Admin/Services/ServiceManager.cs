@@ -1,11 +1,15 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
-using Wiber.Client.Security.Accounts;
+using Wiber.Platform;
+using Wiber.Platform.Files;
+using Wiber.Platform.Processes;
+using Wiber.Platform.Security.Accounts;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Services;
+namespace Wiber.Admin.Services;
 
 /// <summary>Runs the nodes of one cluster as system services, which start with the machine and restart after a failure.</summary>
 internal abstract class ServiceManager

@@ -1,8 +1,9 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
+using Wiber.Platform;
 
-namespace Wiber.Client.Services;
+namespace Wiber.Admin.Services;
 
 /// <summary>The result of a system tool, such as systemctl or sc.exe.</summary>
 /// <param name="ExitCode">Its exit code.</param>

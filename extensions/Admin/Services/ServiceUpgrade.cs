@@ -1,12 +1,15 @@
 using System.Diagnostics;
-using Wiber.Client.Api;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Processes;
+using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
+using Wiber.Platform;
+using Wiber.Protocol.Processes;
+using Wiber.Protocol.Security;
 
-namespace Wiber.Client.Services;
+namespace Wiber.Admin.Services;
 
 /// <summary>
 /// Replaces the program of a node's service, and confirms the result. A host has no token, so the health comes from /readyz and

@@ -1,8 +1,9 @@
 using System.Text;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
+using Wiber.Platform;
+using Wiber.Platform.Files;
 
-namespace Wiber.Client.Services;
+namespace Wiber.Admin.Services;
 
 /// <summary>The systemd instance of the system or of a user: its directories, its units and its tools.</summary>
 /// <param name="Folder">The directory of the units.</param>

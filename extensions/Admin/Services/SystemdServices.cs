@@ -1,10 +1,13 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
+using Wiber.Platform;
+using Wiber.Platform.Files;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Files;
 
-namespace Wiber.Client.Services;
+namespace Wiber.Admin.Services;
 
 /// <summary>Runs nodes as systemd units, such as <c>wiber@n1.service</c>.</summary>
 [UnsupportedOSPlatform("windows")]

@@ -1,4 +1,6 @@
-namespace Wiber.Client.Services;
+using Wiber.Platform;
+
+namespace Wiber.Admin.Services;
 
 /// <summary>A daily job as a systemd timer and its oneshot service.</summary>
 internal sealed class SystemdTimer(SystemdPlace place, string name) : IDailyJob

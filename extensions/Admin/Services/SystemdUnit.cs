@@ -1,6 +1,7 @@
 using System.Globalization;
+using Wiber.Platform.Files;
 
-namespace Wiber.Client.Services;
+namespace Wiber.Admin.Services;
 
 /// <summary>Generates units from the template in <c>deploy/systemd</c>.</summary>
 internal static class SystemdUnit

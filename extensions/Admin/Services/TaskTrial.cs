@@ -1,6 +1,7 @@
 using System.Globalization;
+using Wiber.Platform;
 
-namespace Wiber.Client.Services;
+namespace Wiber.Admin.Services;
 
 /// <summary>Runs a temporary task of the Windows Task Scheduler once. Unlike a replaced task, it has no result of an earlier run.</summary>
 /// <param name="scheduler">Runs schtasks.exe, and returns its output.</param>

@@ -1,7 +1,7 @@
 using System.Runtime.Versioning;
 using Microsoft.Win32;
 
-namespace Wiber.Client.Services;
+namespace Wiber.Admin.Services;
 
 /// <summary>Reads Windows services from the registry, because sc.exe prints paths in the console's code page.</summary>
 [SupportedOSPlatform("windows")]

@@ -1,12 +1,16 @@
 using System.Diagnostics;
 using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
-using Wiber.Client.Security;
+using Wiber.Platform;
+using Wiber.Platform.Files;
+using Wiber.Platform.Processes;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Processes;
 
-namespace Wiber.Client.Services;
+namespace Wiber.Admin.Services;
 
 /// <summary>Runs nodes as Windows services, such as <c>wiber@n1</c>, under the account LocalService.</summary>
 [SupportedOSPlatform("windows")]

@@ -1,8 +1,9 @@
 using System.Runtime.Versioning;
 using System.Security;
 using System.Text;
+using Wiber.Platform;
 
-namespace Wiber.Client.Services;
+namespace Wiber.Admin.Services;
 
 /// <summary>A daily job in the Windows Task Scheduler. It runs as SYSTEM, which needs no password and no login.</summary>
 [SupportedOSPlatform("windows")]

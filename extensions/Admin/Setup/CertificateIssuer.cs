@@ -1,6 +1,11 @@
 using System.Globalization;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Security;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
+using Wiber.Platform;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Configuration;
 
 namespace Wiber.Client.Setup;
 

@@ -1,11 +1,13 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using Wiber.Client.Api;
+using Wiber.Admin.Security;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
-using Wiber.Client.Security;
+using Wiber.Platform;
+using Wiber.Platform.Files;
+using Wiber.Platform.Processes;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Client.Setup;
 

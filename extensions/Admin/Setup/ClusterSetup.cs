@@ -1,12 +1,19 @@
 using System.Net.Sockets;
 using System.Text;
-using Wiber.Client.Api;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Security;
+using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
+using Wiber.Client.Setup;
+using Wiber.Platform;
+using Wiber.Platform.Files;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Configuration;
+using Wiber.Protocol.Security;
 
-namespace Wiber.Client.Setup;
+namespace Wiber.Admin.Setup;
 
 /// <summary>Writes the files of a new cluster, and the bundles that install its nodes on their hosts.</summary>
 internal static class ClusterSetup

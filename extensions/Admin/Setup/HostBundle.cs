@@ -1,9 +1,13 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Security;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Security;
-using Wiber.Client.Text;
+using Wiber.Platform;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Configuration;
+using Wiber.Protocol.Security;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Client.Setup;
 

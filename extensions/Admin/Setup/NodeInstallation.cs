@@ -1,12 +1,19 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Wiber.Admin.Backups;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Services;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
 using Wiber.Client.Processes;
-using Wiber.Client.Security;
-using Wiber.Client.Services;
+using Wiber.Platform;
+using Wiber.Platform.Backups;
+using Wiber.Platform.Files;
+using Wiber.Platform.Processes;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Client.Setup;
 

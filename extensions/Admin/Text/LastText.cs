@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Wiber.Client.Text;
+namespace Wiber.Admin.Text;
 
 /// <summary>Keeps the end of a text, for several threads.</summary>
 internal sealed class LastText

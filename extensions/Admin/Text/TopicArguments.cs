@@ -1,4 +1,6 @@
-namespace Wiber.Client.Api;
+using Wiber.Client;
+
+namespace Wiber.Admin.Text;
 
 /// <summary>Checks the arguments of the CLI and the module against a topic, where a default or a typo would select other data.</summary>
 internal static class TopicArguments

@@ -1,9 +1,9 @@
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
 using Wiber.Gateway.Hosting;
+using Wiber.Platform.Processes;
 
 namespace Wiber.Gateway.Cluster;
 

@@ -1,10 +1,10 @@
 using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
-using Wiber.Client.Lifecycle;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client.Processes;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
+using Wiber.Platform.Processes;
 
 namespace Wiber.Gateway.Cluster;
 

@@ -1,6 +1,4 @@
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 using Wiber.Gateway.Hosting;
 
 namespace Wiber.Gateway.Cluster;

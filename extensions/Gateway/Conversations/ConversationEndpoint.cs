@@ -2,10 +2,9 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
-using Wiber.Client.Messages;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Gateway.Conversations;
 

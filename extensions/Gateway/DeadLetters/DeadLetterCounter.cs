@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
+using Wiber.Admin.Queues;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
 
 namespace Wiber.Gateway.DeadLetters;
 

@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Gateway.Live.Documents;
 
 namespace Wiber.Gateway.DeadLetters;

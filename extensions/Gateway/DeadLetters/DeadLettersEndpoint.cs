@@ -1,6 +1,5 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Wiber.Client;
-using Wiber.Client.Api;
 
 namespace Wiber.Gateway.DeadLetters;
 

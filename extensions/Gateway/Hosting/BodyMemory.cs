@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
-using Wiber.Client.Measuring;
 using Wiber.Gateway.Problems;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.Gateway.Hosting;
 

@@ -1,14 +1,16 @@
 using System.Net;
+using Wiber.Admin.Diagnostics;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
-using Wiber.Client.Lifecycle;
-using Wiber.Client.Measuring;
-using Wiber.Client.Processes;
+using Wiber.Client.Problems;
 using Wiber.Client.Security;
 using Wiber.Gateway.Problems;
 using Wiber.Gateway.Security;
+using Wiber.Platform.Measuring;
+using Wiber.Platform.Processes;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Gateway.Hosting;
 

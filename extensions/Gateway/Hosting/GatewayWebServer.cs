@@ -6,10 +6,10 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Wiber.Client.Security;
-using Wiber.Client.Security.Accounts;
 using Wiber.Gateway.Problems;
 using Wiber.Gateway.Security;
+using Wiber.Platform.Security.Accounts;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Gateway.Hosting;
 

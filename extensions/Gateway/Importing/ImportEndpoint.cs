@@ -1,10 +1,9 @@
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
-using Wiber.Client.Importing;
+using Wiber.Admin.Importing;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Gateway.Importing;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Text;
 using Wiber.Gateway.Problems;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Gateway.Live;
 

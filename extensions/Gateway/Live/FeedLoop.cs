@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Wiber.Client.Api;
 using Wiber.Gateway.Live.Documents;
 using Wiber.Gateway.Problems;
 

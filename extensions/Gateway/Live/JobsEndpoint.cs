@@ -1,10 +1,9 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
-using Wiber.Client.Text;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Gateway.Live;
 
@@ -104,7 +103,7 @@ internal sealed class JobsEndpoint(GatewayContext gateway)
 
     private static DateTimeOffset? ReadTime(IQueryCollection query, string name) =>
         (string?)query[name] is not { } text ? null
-        : Instant.TryParse(text, out DateTimeOffset time) ? time
+        : InstantText.TryParse(text, out DateTimeOffset time) ? time
         : throw new ProblemException(GatewayProblem.Invalid($"{name} must be a timestamp such as 2026-01-31T12:00:00Z"));
 
     /// <summary>

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Logs;
+using Wiber.Admin.Logs;
+using Wiber.Admin.Queues;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Live.Documents;
 using Wiber.Gateway.Live.Feeds;
@@ -87,7 +87,7 @@ internal sealed class LiveSession : IAsyncDisposable
             command.Topic is { Length: > 0 } ? new TopicStream(_gateway, _outbox, id, command).RunAsync
             : command.Job is { } job ? new JobStream(_gateway, _outbox, id, job).RunAsync
             : command.Node is { } node && _gateway.Cluster.FindNode(node) is { } found
-                ? new Streams.LogStream(new NodeLog(found, () => _gateway.Client), _outbox, id, command.Tail ?? 0).RunAsync
+                ? new NodeLogStream(new NodeLog(found, () => _gateway.Client), _outbox, id, command.Tail ?? 0).RunAsync
             : null;
         if (run is null || !await _streams.BeginAsync(id, run))
         {

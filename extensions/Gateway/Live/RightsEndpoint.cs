@@ -1,8 +1,7 @@
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
-using Wiber.Client.Security;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Gateway.Live;
 

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
+using Wiber.Admin.Queues;
 using Wiber.Gateway.Hosting;
 
 namespace Wiber.Gateway.Live;

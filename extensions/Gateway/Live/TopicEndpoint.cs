@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
 using Wiber.Gateway.Hosting;
 
 namespace Wiber.Gateway.Live;

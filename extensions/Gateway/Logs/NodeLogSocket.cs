@@ -1,8 +1,7 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
+using Wiber.Admin.Logs;
 using Wiber.Client.Configuration;
-using Wiber.Client.Logs;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
 using Wiber.Gateway.Sockets;

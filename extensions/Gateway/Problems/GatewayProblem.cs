@@ -5,8 +5,7 @@ using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
-using Wiber.Client.Api;
-using Wiber.Client.Lifecycle;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client.Processes;
 
 namespace Wiber.Gateway.Problems;
@@ -60,7 +59,7 @@ internal sealed record GatewayProblem(int Status, string Code, string Detail)
             response.Headers.RetryAfter = RetryAfterSeconds.ToString(CultureInfo.InvariantCulture);
         }
 
-        var document = new Client.Api.Problem
+        var document = new ProblemDocument
         {
             Type = $"urn:wiber:problem:{Code}",
             Title = Code.Replace('_', ' '),
@@ -68,7 +67,7 @@ internal sealed record GatewayProblem(int Status, string Code, string Detail)
             Detail = Detail,
             Code = Code,
         };
-        await response.Body.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(document, Json.Problem), context.RequestAborted);
+        await response.Body.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(document, Json.ProblemDocument), context.RequestAborted);
     }
 }
 

@@ -1,11 +1,9 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
-using Wiber.Client.Api;
-using Wiber.Client.Reading;
-using Wiber.Client.Text;
-using Wiber.Client.Transport;
 using Wiber.Gateway.Hosting;
+using Wiber.Protocol.Text;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Gateway.Proxy;
 

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Live.Documents;
 

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Gateway.Live.Documents;
 
 namespace Wiber.Gateway.Proxy;

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Net.WebSockets;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
 

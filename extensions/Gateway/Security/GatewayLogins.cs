@@ -2,9 +2,9 @@ using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Gateway.Hosting;
+using Wiber.Platform.Security;
 
 namespace Wiber.Gateway.Security;
 

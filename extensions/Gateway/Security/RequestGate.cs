@@ -1,10 +1,10 @@
 using System.Net.Http.Headers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
-using Wiber.Client.Security;
-using Wiber.Client.Security.Accounts;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
+using Wiber.Platform.Security;
+using Wiber.Platform.Security.Accounts;
 
 namespace Wiber.Gateway.Security;
 

@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Kafka.Reading;
 using Wiber.Kafka.Topics;
+using Wiber.Protocol.Api;
 
 namespace Wiber.Kafka.Groups;
 

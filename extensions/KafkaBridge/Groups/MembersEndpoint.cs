@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Kafka.Reading;
+using Wiber.Protocol.Api;
 
 namespace Wiber.Kafka.Groups;
 

@@ -115,12 +115,12 @@ internal sealed class ProducerPool(KafkaConnection kafka, TopicConfigs configs) 
 /// <param name="kafka">The producer.</param>
 internal sealed class PooledProducer(IProducer<byte[]?, byte[]?> kafka)
 {
-    private readonly ConcurrentDictionary<Delivery, bool> _open = new();
+    private readonly ConcurrentDictionary<DeliveryReports, bool> _open = new();
 
     public IProducer<byte[]?, byte[]?> Kafka { get; } = kafka;
 
     /// <summary>Waits for what becomes of messages that it was given.</summary>
-    public async Task<DeliveryReport<byte[]?, byte[]?>[]> WaitAsync(Delivery delivery)
+    public async Task<DeliveryReport<byte[]?, byte[]?>[]> WaitAsync(DeliveryReports delivery)
     {
         _open[delivery] = true;
         try
@@ -139,7 +139,7 @@ internal sealed class PooledProducer(IProducer<byte[]?, byte[]?> kafka)
     {
         Kafka.Flush(answersTimeout);
         Kafka.Dispose();
-        foreach (Delivery delivery in _open.Keys)
+        foreach (DeliveryReports delivery in _open.Keys)
         {
             delivery.End();
         }
@@ -148,7 +148,7 @@ internal sealed class PooledProducer(IProducer<byte[]?, byte[]?> kafka)
 
 /// <summary>Gathers what becomes of the messages of a request.</summary>
 /// <param name="count">How many they are.</param>
-internal sealed class Delivery(int count)
+internal sealed class DeliveryReports(int count)
 {
     private readonly DeliveryReport<byte[]?, byte[]?>?[] _reports = new DeliveryReport<byte[]?, byte[]?>?[count];
     private readonly TaskCompletionSource<DeliveryReport<byte[]?, byte[]?>[]> _all = new(TaskCreationOptions.RunContinuationsAsynchronously);

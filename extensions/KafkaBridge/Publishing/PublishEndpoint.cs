@@ -2,6 +2,7 @@ using System.Globalization;
 using Confluent.Kafka;
 using Wiber.Client.Api;
 using Wiber.Kafka.Topics;
+using Wiber.Protocol.Api;
 using Acks = Wiber.Client.Api.Acks;
 
 namespace Wiber.Kafka.Publishing;
@@ -82,7 +83,7 @@ internal sealed class PublishEndpoint(KafkaConnection kafka, TopicConfigs config
     private async Task<StoredPlace[]> SendAsync(TopicPartition target, ProducerKind kind, IReadOnlyList<Record> records)
     {
         PooledProducer producer = await _producers.FindAsync(kind, target.Topic);
-        var delivery = new Delivery(records.Count);
+        var delivery = new DeliveryReports(records.Count);
         Error? refusal = null;
         for (int i = 0; i < records.Count; i++)
         {

@@ -1,8 +1,8 @@
 using System.Text;
 using Confluent.Kafka;
 using Wiber.Client.Api;
-using Wiber.Client.Kafka;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Kafka.Publishing;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Confluent.Kafka;
-using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Protocol.Api;
 
 namespace Wiber.Kafka.Publishing;
 

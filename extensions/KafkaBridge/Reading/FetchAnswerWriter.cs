@@ -3,6 +3,8 @@ using System.Buffers.Binary;
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Kafka.Reading;
 

@@ -3,8 +3,8 @@ using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 using Microsoft.Extensions.Primitives;
 using Wiber.Client.Api;
-using Wiber.Client.Text;
 using Wiber.Kafka.Topics;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Kafka.Reading;
 
@@ -18,14 +18,14 @@ internal sealed class FetchEndpoint : IDisposable
 
     private readonly TopicOffsets _offsets;
     private readonly FeedPool _feeds;
-    private readonly PageReader _pages;
+    private readonly KafkaPageReader _pages;
     private readonly LastReader _last;
 
     public FetchEndpoint(KafkaConnection kafka, TopicOffsets offsets)
     {
         _offsets = offsets;
         _feeds = new FeedPool(kafka);
-        _pages = new PageReader(kafka, offsets, _feeds);
+        _pages = new KafkaPageReader(kafka, offsets, _feeds);
         _last = new LastReader(offsets, _pages);
     }
 

@@ -6,7 +6,7 @@ using Wiber.Kafka.Topics;
 namespace Wiber.Kafka.Reading;
 
 /// <summary>Finds the last messages of some partitions that match: looks at their ends, and further and further in front of them.</summary>
-internal sealed class LastReader(TopicOffsets offsets, PageReader pages)
+internal sealed class LastReader(TopicOffsets offsets, KafkaPageReader pages)
 {
     /// <summary>How many messages are looked through for one answer.</summary>
     private const int LookedMax = 100_000;

@@ -7,7 +7,7 @@ using Wiber.Kafka.Topics;
 namespace Wiber.Kafka.Reading;
 
 /// <summary>Reads messages of some partitions, those of a partition in order, and among partitions by their times.</summary>
-internal sealed class PageReader(KafkaConnection kafka, TopicOffsets offsets, FeedPool feeds)
+internal sealed class KafkaPageReader(KafkaConnection kafka, TopicOffsets offsets, FeedPool feeds)
 {
     /// <summary>What is looked through for one answer, however little matches.</summary>
     private const long LookedBytesMax = 32 << 20;

@@ -1,6 +1,6 @@
 using System.Text;
 using Microsoft.Extensions.Primitives;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Kafka.Reading;
 
@@ -49,7 +49,7 @@ internal sealed class RecordFilter
 
     /// <summary>A time in microseconds since 1970.</summary>
     /// <exception cref="BridgeProblem">It is none.</exception>
-    public static long ReadTime(string name, string text) => Instant.TryParse(text, out DateTimeOffset time)
+    public static long ReadTime(string name, string text) => InstantText.TryParse(text, out DateTimeOffset time)
         ? (time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond
         : throw BridgeProblem.Invalid($"{name} must be a time such as 2026-01-31T12:00:00Z, not \"{text}\"");
 

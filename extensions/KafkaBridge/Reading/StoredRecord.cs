@@ -4,8 +4,8 @@ using System.Text.Json;
 using System.Text.Unicode;
 using Confluent.Kafka;
 using Wiber.Client.Api;
-using Wiber.Client.Kafka;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Kafka.Reading;
 

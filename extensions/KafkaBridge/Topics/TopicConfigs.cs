@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
-using Wiber.Client.Mirroring;
+using Wiber.Admin.Mirroring;
 
 namespace Wiber.Kafka.Topics;
 

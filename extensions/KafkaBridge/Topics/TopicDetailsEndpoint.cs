@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
-using Wiber.Client;
+using Wiber.Admin.Mirroring;
 
 namespace Wiber.Kafka.Topics;
 

@@ -3,10 +3,11 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
-using Wiber.Client;
+using Wiber.Admin.Mirroring;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.Client.Mirroring;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 using TopicDescription = Wiber.Client.Api.TopicDescription;
 
 namespace Wiber.Kafka.Topics;

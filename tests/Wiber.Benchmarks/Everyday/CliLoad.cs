@@ -2,12 +2,12 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Wiber.Admin.Processes;
 using Wiber.Benchmarks.Load;
 using Wiber.Benchmarks.Systems;
 using Wiber.Benchmarks.Systems.Wiber;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Processes;
 
 namespace Wiber.Benchmarks.Everyday;
 

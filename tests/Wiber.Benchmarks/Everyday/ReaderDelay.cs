@@ -4,7 +4,7 @@ using Wiber.Benchmarks.Systems;
 using Wiber.Benchmarks.Systems.Wiber;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Measuring;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.Benchmarks.Everyday;
 

@@ -1,9 +1,10 @@
 using System.Diagnostics;
+using Wiber.Admin.Measuring;
+using Wiber.Admin.Processes;
 using Wiber.Benchmarks.Load;
 using Wiber.Benchmarks.Systems;
 using Wiber.Benchmarks.Workloads;
-using Wiber.Client.Measuring;
-using Wiber.Client.Processes;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.Benchmarks.Floor;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
+using Wiber.Admin.Processes;
 using Wiber.Benchmarks.Systems;
-using Wiber.Client.Processes;
 
 namespace Wiber.Benchmarks.Jobs;
 

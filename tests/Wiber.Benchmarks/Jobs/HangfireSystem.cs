@@ -4,8 +4,8 @@ using Hangfire.PostgreSql;
 using Hangfire.PostgreSql.Factories;
 using Hangfire.Storage;
 using Npgsql;
+using Wiber.Admin.Processes;
 using Wiber.Benchmarks.Systems;
-using Wiber.Client.Processes;
 
 namespace Wiber.Benchmarks.Jobs;
 

@@ -1,9 +1,10 @@
 using System.Security.Cryptography;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Benchmarks.Systems;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Testing;
 using Wiber.Testing.Networks;
 

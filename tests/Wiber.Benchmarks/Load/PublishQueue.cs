@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Wiber.Client.Measuring;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.Benchmarks.Load;
 

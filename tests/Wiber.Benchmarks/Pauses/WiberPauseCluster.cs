@@ -1,9 +1,9 @@
+using Wiber.Admin.Processes;
 using Wiber.Benchmarks.Systems;
 using Wiber.Benchmarks.Systems.Wiber;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 
 namespace Wiber.Benchmarks.Pauses;
 

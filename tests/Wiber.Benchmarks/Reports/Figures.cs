@@ -1,5 +1,5 @@
 using Wiber.Benchmarks.Workloads;
-using Wiber.Client.Measuring;
+using Wiber.Platform.Measuring;
 using Wiber.Testing;
 
 namespace Wiber.Benchmarks.Reports;

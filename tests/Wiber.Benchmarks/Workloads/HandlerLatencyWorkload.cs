@@ -1,8 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using Wiber.Admin.Measuring;
 using Wiber.Benchmarks.Load;
 using Wiber.Benchmarks.Systems;
-using Wiber.Client.Measuring;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.Benchmarks.Workloads;
 

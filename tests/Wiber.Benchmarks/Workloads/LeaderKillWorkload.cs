@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using Wiber.Admin.Measuring;
 using Wiber.Benchmarks.Load;
 using Wiber.Benchmarks.Systems;
-using Wiber.Client.Measuring;
 
 namespace Wiber.Benchmarks.Workloads;
 

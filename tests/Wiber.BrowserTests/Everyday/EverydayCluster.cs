@@ -2,15 +2,17 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Microsoft.Playwright;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Consuming;
-using Wiber.Client.Lifecycle;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Gateway.Hosting;
+using Wiber.Platform.Security;
 
 namespace Wiber.BrowserTests.Everyday;
 

@@ -1,4 +1,4 @@
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 using Wiber.Testing.Networks;
 using YamlDotNet.Core;
 using YamlDotNet.Serialization;

@@ -1,8 +1,10 @@
 using System.Net;
 using System.Net.Http.Headers;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.ClusterTests.Security;
+using Wiber.Protocol.Processes;
 using Wiber.Testing;
 using Wiber.Testing.Networks;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 using Wiber.Gateway.Hosting;
 using Wiber.Testing;
 

@@ -1,5 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 

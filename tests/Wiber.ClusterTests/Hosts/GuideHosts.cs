@@ -2,9 +2,10 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Reflection;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
-using Wiber.Client.Security;
+using Wiber.Protocol.Processes;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 using Wiber.Testing.Networks;
 

@@ -1,8 +1,10 @@
 using System.Diagnostics;
 using System.Net;
+using Wiber.Admin.Processes;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Processes;
 using Wiber.Testing;
 using Wiber.Testing.Networks;
 using Xunit.Abstractions;

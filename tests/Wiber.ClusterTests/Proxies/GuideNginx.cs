@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Security;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
-using Wiber.Client.Security;
 using Wiber.ClusterTests.Hosts;
 using Wiber.Testing;
 

@@ -1,13 +1,14 @@
 using System.Net.Http.Headers;
 using System.Net.WebSockets;
+using Wiber.Admin.Diagnostics;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
-using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
-using Wiber.Client.Security;
 using Wiber.Gateway.Hosting;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 using Wiber.Testing.Networks;
 

@@ -1,9 +1,10 @@
 using System.Diagnostics;
 using System.Net.WebSockets;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests.Security;

@@ -6,11 +6,15 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Security;
+using Wiber.Admin.Setup;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Client.Setup;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Processes;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests.Security;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Http.Headers;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Gateway.Hosting;
 using Wiber.Testing;

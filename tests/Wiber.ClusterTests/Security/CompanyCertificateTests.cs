@@ -3,11 +3,12 @@ using System.Net.Sockets;
 using System.Runtime.Versioning;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
-using Wiber.Client.Security;
+using Wiber.Platform.Security;
 using Wiber.Testing;
 using Wiber.UnitTests.Client.Processes;
 

@@ -2,10 +2,11 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests.Security;

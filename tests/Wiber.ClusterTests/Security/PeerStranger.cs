@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Wiber.Client.Configuration;
-using Wiber.Client.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.ClusterTests.Security;
 

@@ -1,10 +1,13 @@
 using System.Net;
 using System.Runtime.Versioning;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Security;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Gateway.Hosting;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests.Security;

@@ -1,12 +1,13 @@
 using System.Buffers.Binary;
 using System.Net.Sockets;
 using System.Text;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
 using Wiber.Gateway.Hosting;
+using Wiber.Platform.Security;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests.Security;

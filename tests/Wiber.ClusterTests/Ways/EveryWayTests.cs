@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.ClusterTests.Ways;
 

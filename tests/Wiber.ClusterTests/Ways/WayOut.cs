@@ -1,11 +1,11 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Wiber.Client;
+using Wiber.Admin;
 using Wiber.Client.Api;
-using Wiber.Client.Backups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Messages;
 using Wiber.ClusterTests.Gateway;
+using Wiber.Platform.Backups;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests.Ways;

@@ -1,8 +1,8 @@
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
+using Wiber.Admin.Processes;
 using Wiber.Client;
-using Wiber.Client.Processes;
 using Wiber.Gateway.Hosting;
 using Wiber.Testing;
 

@@ -3,8 +3,8 @@ using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Kafka;
-using Wiber.Client.Mirroring;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 using Wiber.Testing;
 
 namespace Wiber.ClusterTests.Ways;

@@ -4,6 +4,9 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Fuzz.Corpus;
 

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Wiber.Client;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Fuzz.Corpus;
 

@@ -1,6 +1,7 @@
 using Wiber.Client.Messages;
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Fuzz.Targets;
 

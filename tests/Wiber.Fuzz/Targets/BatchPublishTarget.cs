@@ -3,7 +3,6 @@ using Wiber.Fuzz.Engine;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Raft;
-using HttpBatch = Wiber.Node.Api.Publishing.BatchTarget;
 
 namespace Wiber.Fuzz.Targets;
 
@@ -21,7 +20,7 @@ internal sealed class BatchPublishTarget : FuzzTarget
 
     public override Verdict Try(FuzzInput input)
     {
-        List<HttpBatch> batches;
+        List<BatchTarget> batches;
         try
         {
             batches = BatchPublishEndpoint.ReadTargets(input.Bytes);
@@ -36,6 +35,6 @@ internal sealed class BatchPublishTarget : FuzzTarget
         return Verdict.Accepted;
     }
 
-    private static byte[] BodyOf(HttpBatch batch) =>
+    private static byte[] BodyOf(BatchTarget batch) =>
         batch.Proposal.Record.Slice(LogRecordHeader.Bytes, batch.Proposal.BodyBytes).ToArray();
 }

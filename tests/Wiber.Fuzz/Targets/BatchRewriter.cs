@@ -1,5 +1,6 @@
 using System.Text;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Fuzz.Targets;
 

@@ -1,7 +1,9 @@
 using System.Text;
+using Wiber.Admin.Configuration;
 using Wiber.Client.Configuration;
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
+using Wiber.Protocol.Configuration;
 
 namespace Wiber.Fuzz.Targets;
 

@@ -1,7 +1,7 @@
-using Wiber.Client.Measuring;
 using Wiber.Fuzz.Engine;
 using Wiber.Node.Api.Compatibility.Chat;
 using Wiber.Node.Api.Compatibility.Lines;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.Fuzz.Targets;
 

@@ -1,10 +1,10 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
-using Wiber.Client;
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
 using Wiber.Node.Storage;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Fuzz.Targets;
 

@@ -1,8 +1,8 @@
 using System.Text.Json.Serialization.Metadata;
-using Wiber.Client.Api;
 using Wiber.Fuzz.Engine;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Peers;
+using Wiber.Protocol.Api;
 
 namespace Wiber.Fuzz.Targets;
 

@@ -3,6 +3,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
+using Wiber.Protocol.Api;
 
 namespace Wiber.Fuzz.Targets;
 

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using Wiber.Client;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Fuzz.Targets;
 

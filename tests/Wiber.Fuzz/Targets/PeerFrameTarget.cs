@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
-using Wiber.Client;
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Fuzz.Targets;
 

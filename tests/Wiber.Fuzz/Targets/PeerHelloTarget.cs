@@ -49,7 +49,7 @@ internal sealed class PeerHelloTarget : FuzzTarget
 
     private static bool IsBase(Uri? address) => address is null or { Scheme: "http", AbsolutePath: "/", UserInfo: "" };
 
-    private static NodeAddress At(string peers, string? clients) =>
+    private static NodeEndpoints At(string peers, string? clients) =>
         new(new Uri($"http://{peers}/"), clients is null ? null : new Uri($"http://{clients}/"));
 
     private static byte[] Write(PeerHello hello)

@@ -2,10 +2,10 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http;
-using Wiber.Client.Api;
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
 using Wiber.Node.Api.Publishing;
+using Wiber.Protocol.Api;
 
 namespace Wiber.Fuzz.Targets;
 

@@ -2,13 +2,12 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Text;
-using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Measuring;
-using Wiber.Client.Messages;
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
 using Wiber.Node.Api.Publishing;
+using Wiber.Platform.Measuring;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Fuzz.Targets;
 

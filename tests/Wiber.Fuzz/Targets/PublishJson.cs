@@ -9,6 +9,7 @@ using Wiber.Node.Api.Publishing;
 using Wiber.Node.Api.Reading;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Model;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Fuzz.Targets;
 

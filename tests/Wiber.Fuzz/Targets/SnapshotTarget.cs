@@ -1,10 +1,10 @@
 using System.Buffers.Binary;
-using Wiber.Client;
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Fuzz.Targets;
 
@@ -46,7 +46,7 @@ internal sealed class SnapshotTarget : FuzzTarget
     private static byte[] Snapshot(byte[] content)
     {
         byte[] snapshot = new byte[SnapshotHeader.Bytes + content.Length];
-        new SnapshotHeader(new LogHash(new LogIndex(90), 0x1234), content.Length, Crc32C.Compute(content)).Write(snapshot);
+        new SnapshotHeader(new RollingHash(new LogIndex(90), 0x1234), content.Length, Crc32C.Compute(content)).Write(snapshot);
         content.CopyTo(snapshot, SnapshotHeader.Bytes);
         return snapshot;
     }

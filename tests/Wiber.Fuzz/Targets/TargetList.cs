@@ -13,7 +13,7 @@ internal static class TargetList
         .. Documents.All,
         .. QueryTarget.All,
         .. CursorTarget.All,
-        new BatchTarget(),
+        new BatchFormatTarget(),
         new BatchPublishTarget(),
         new PlainPostTarget(),
         new PublishFrameTarget(),

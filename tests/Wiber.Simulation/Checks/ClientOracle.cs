@@ -173,7 +173,7 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
     public void ReadAll(string node, LogIndex previous, MessageBroker broker)
     {
         model.CheckState(node, broker);
-        foreach (TopicDescription topic in broker.ListTopics())
+        foreach (TopicMetadata topic in broker.ListTopics())
         {
             StoredMessage[] messages =
                 [.. topic.Partitions.SelectMany(each => ReadAll(node, previous, broker, topic.Name, each.Partition))];
@@ -230,7 +230,7 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
     }
 
     /// <summary>A key's current value is its last message, and an older one never takes the place of a removed one.</summary>
-    private void ReadKeys(string node, MessageBroker broker, TopicDescription topic, int partition)
+    private void ReadKeys(string node, MessageBroker broker, TopicMetadata topic, int partition)
     {
         LogIndex at = broker.AppliedIndex;
         ModelPartition there = model.Topics.All[topic.Number].Partitions[partition];
@@ -238,7 +238,7 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
         {
             long latest = there.Keys.FindLatestAt(key, at);
             long? expected = latest >= there.FirstAt(at) && !there.IsHoleAt(latest, at) ? latest : null;
-            var filter = new MessageFilter { Key = Encoding.UTF8.GetBytes(key) };
+            var filter = new ReadFilter { Key = Encoding.UTF8.GetBytes(key) };
             var read = new TopicRead
             {
                 Topic = topic.Name,

@@ -214,7 +214,7 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs, Func<IEnum
             return;
         }
 
-        LogHash applied = broker.Applied;
+        RollingHash applied = broker.Applied;
         Check.That(entry.Index <= Committed, $"{node} applied entry {entry.Index}, which nobody committed");
         Check.That(
             _committed[(int)entry.Index.Value - 1].Checksum == entry.Header.Checksum,
@@ -258,7 +258,7 @@ internal sealed class SafetyChecker(LogModel model, Func<long> nowUs, Func<IEnum
             return;
         }
 
-        LogHash applied = broker.Applied;
+        RollingHash applied = broker.Applied;
         Check.That(
             applied.Index == LogIndex.Zero
             || (applied.Index.Value <= (ulong)_hashes.Count && _hashes[(int)applied.Index.Value - 1] == applied.Hash),

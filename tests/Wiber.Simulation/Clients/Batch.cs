@@ -1,10 +1,10 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.Runs;
 
 namespace Wiber.Simulation.Clients;
@@ -46,7 +46,7 @@ internal sealed record Batch(
         {
             BinaryPrimitives.WriteUInt64LittleEndian(payload, number);
             string id = number.ToString("x") + (mutant == Mutant.IdsOfPartitions ? $"-{partition}" : "");
-            bool isTombstone = SharedKeys > 0 && LogHash.Mix(1, number) % 5 == 0;
+            bool isTombstone = SharedKeys > 0 && RollingHash.Mix(1, number) % 5 == 0;
             var content = new MessageContent
             {
                 Id = HasIds ? id : null,
@@ -66,7 +66,7 @@ internal sealed record Batch(
     }
 
     private MessageField KeyOf(ulong number) =>
-        SharedKeys > 0 ? (LogHash.Mix(0, number) % (ulong)SharedKeys).ToString("x")
+        SharedKeys > 0 ? (RollingHash.Mix(0, number) % (ulong)SharedKeys).ToString("x")
         : HasKeys ? (number & 0xff).ToString("x")
         : null;
 }

@@ -1,13 +1,13 @@
-using Wiber.Client.Messages;
+using Wiber.Client.Api;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Cluster;
 using Wiber.Simulation.Runs;
-using OutgoingMessage = Wiber.Client.Api.OutgoingMessage;
 
 namespace Wiber.Simulation.Clients;
 
@@ -48,7 +48,7 @@ internal sealed class ConditionalWriter(World world, int client, IReadOnlyList<S
     /// <summary>The only key of a <see cref="Batch"/> with one shared key is "0".</summary>
     private long? ReadOffset()
     {
-        var filter = new MessageFilter { Key = "0"u8.ToArray(), Current = true };
+        var filter = new ReadFilter { Key = "0"u8.ToArray(), Current = true };
         var read = new TopicRead { Topic = SimulatedClient.CompactedTopic, Partition = 0, Filter = filter, MessagesMax = 1, BytesMax = 1 };
         SimulatedNode node = _call.Leader;
         long? offset = null;

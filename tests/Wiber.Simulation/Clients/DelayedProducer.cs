@@ -3,10 +3,11 @@ using Wiber.Client.Messages;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Cluster;
-using PlannedDelivery = Wiber.Client.Api.PlannedDelivery;
 
 namespace Wiber.Simulation.Clients;
 

@@ -161,14 +161,14 @@ internal sealed class GroupConsumer
     }
 
     /// <summary>Mostly further on, up to what a node has; sometimes back, as a late retry.</summary>
-    private long NextOffset(AssignedPartition partition)
+    private long NextOffset(MemberPartition partition)
     {
         long from = Math.Max(0, (partition.Committed?.Offset ?? 0) - (_random.Next(5) == 0 ? 10 : 0));
         long end = EndOf(partition);
         return _random.Next(50) == 0 ? end + 100 : _random.NextInt64(from, Math.Max(from, end) + 1);
     }
 
-    private long EndOf(AssignedPartition partition)
+    private long EndOf(MemberPartition partition)
     {
         int number = partition.Partition.Partition;
         return _call.Leader.IsUp && _call.Leader.Broker.FindTopic(partition.Topic) is { } topic && number < topic.Partitions.Count

@@ -5,6 +5,7 @@ using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Cluster;

@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
-using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.Checks;
 
 namespace Wiber.Simulation.Clients;

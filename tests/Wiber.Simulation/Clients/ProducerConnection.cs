@@ -1,8 +1,8 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.Cluster;
 
 namespace Wiber.Simulation.Clients;
@@ -63,7 +63,7 @@ internal sealed class ProducerConnection(World world, Random random, SimulatedNo
 
     private void Arrive(NumberedAttempt attempt, (string Topic, int Partition) target, RecordNumbers numbers, int count)
     {
-        TopicDescription? topic = node.Broker.FindTopic(target.Topic);
+        TopicMetadata? topic = node.Broker.FindTopic(target.Topic);
         bool isThere = topic?.Partitions.Count > target.Partition;
         RecordNumbers? inTurn = _runs.Follow(
             target.Topic, target.Partition, isThere ? topic!.Number : ProducerRuns.NoTopic, node.Core.CurrentTerm, numbers, count);

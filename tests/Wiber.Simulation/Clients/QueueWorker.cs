@@ -1,3 +1,4 @@
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Transport;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker;
@@ -12,7 +13,6 @@ using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Clients.Transport;
 using Wiber.Simulation.Cluster;
 using Wiber.Simulation.Runs;
-using JobOutput = Wiber.Client.Api.Groups.JobOutput;
 
 namespace Wiber.Simulation.Clients;
 

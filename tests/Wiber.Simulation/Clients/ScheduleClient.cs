@@ -1,12 +1,13 @@
+using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Cluster;
-using MissedRuns = Wiber.Client.Api.MissedRuns;
 
 namespace Wiber.Simulation.Clients;
 

@@ -1,13 +1,14 @@
+using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Api.Groups;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Cluster;
-using DeadLetter = Wiber.Client.Api.DeadLetter;
-using JobStatus = Wiber.Client.Api.Groups.JobStatus;
 
 namespace Wiber.Simulation.Clients;
 

@@ -341,7 +341,7 @@ internal sealed class SimulatedClient
     private LogIndex ReadSome(SimulatedNode node)
     {
         LogIndex applied = node.Broker.AppliedIndex;
-        IReadOnlyList<PartitionDescription> partitions = node.Broker.FindTopic(_topic)?.Partitions ?? [];
+        IReadOnlyList<PartitionMetadata> partitions = node.Broker.FindTopic(_topic)?.Partitions ?? [];
         int partition = _random.Next(Math.Max(partitions.Count, 1));
         long end = partitions.Count == 0 ? 0 : partitions[partition].EndOffset;
         long from = end == 0 ? 0 : _random.NextInt64(_random.Next(4) == 0 ? 0 : Math.Max(0, end - NearEnd), end);

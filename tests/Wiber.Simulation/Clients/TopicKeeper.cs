@@ -1,11 +1,11 @@
+using Wiber.Client.Api.Groups;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Api;
 using Wiber.Simulation.Cluster;
-using JobOutput = Wiber.Client.Api.Groups.JobOutput;
-using PlannedDelivery = Wiber.Client.Api.PlannedDelivery;
 
 namespace Wiber.Simulation.Clients;
 
@@ -127,14 +127,14 @@ internal sealed class TopicKeeper
             return null;
         }
 
-        PartitionDescription partition = topic.Partitions[_random.Next(topic.Partitions.Count)];
+        PartitionMetadata partition = topic.Partitions[_random.Next(topic.Partitions.Count)];
         long offset = _random.NextInt64(partition.FirstOffset, partition.EndOffset + 1);
         return new DeleteMessage(topic.Number, partition.Partition, offset);
     }
 
-    private TopicDescription? Pick()
+    private TopicMetadata? Pick()
     {
-        List<TopicDescription> topics = [.. _call.Leader.Broker.ListTopics().Where(topic => topic.Name != PlannedDelivery.WaitingTopic)];
+        List<TopicMetadata> topics = [.. _call.Leader.Broker.ListTopics().Where(topic => topic.Name != PlannedDelivery.WaitingTopic)];
         return topics.Count == 0 ? null : topics[_random.Next(topics.Count)];
     }
 }

@@ -7,6 +7,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Cluster;
 using Wiber.Simulation.Runs;
@@ -82,7 +83,7 @@ internal sealed class TransactionalClient
 
         for (int batches = _random.Next(1, 5); batches > 0; batches--)
         {
-            TopicDescription topic = topics[_random.Next(topics.Count)];
+            TopicMetadata topic = topics[_random.Next(topics.Count)];
             var partition = new TopicPartition(topic.Number, _random.Next(topic.Partitions.Count));
             if (!_isSecondProtocol)
             {
@@ -104,7 +105,7 @@ internal sealed class TransactionalClient
     private void Plan(TransactionCommand command) =>
         _plan.Enqueue(new Request(command, () => Proposal.Of(EntryKind.Command, command.Encode())));
 
-    private void PlanBatch(TopicDescription topic, TopicPartition partition)
+    private void PlanBatch(TopicMetadata topic, TopicPartition partition)
     {
         int count = _random.Next(1, 6);
         int first = _sequences.GetValueOrDefault(partition);

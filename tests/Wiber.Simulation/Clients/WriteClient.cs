@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Security.Cryptography;
+using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Background.Writes;
@@ -9,12 +10,12 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Cluster;
 using Wiber.Simulation.Runs;
-using PlannedDelivery = Wiber.Client.Api.PlannedDelivery;
-using WiberErrorCodes = Wiber.Client.Api.WiberErrorCodes;
 
 namespace Wiber.Simulation.Clients;
 

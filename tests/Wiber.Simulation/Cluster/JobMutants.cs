@@ -1,10 +1,10 @@
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Background;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Schedules;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Api;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Runs;
 

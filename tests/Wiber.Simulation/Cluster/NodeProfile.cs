@@ -15,10 +15,10 @@ internal sealed class NodeProfile
     public const uint Group = 1;
     public const string ClusterName = "simulation";
 
-    private readonly RaftOptions _shared;
+    private readonly RaftCoreOptions _shared;
     private readonly Random _random;
 
-    public NodeProfile(int number, Random random, RaftOptions shared, RetentionLimits retention)
+    public NodeProfile(int number, Random random, RaftCoreOptions shared, RetentionLimits retention)
     {
         Number = number;
         Retention = retention;
@@ -87,12 +87,12 @@ internal sealed class NodeProfile
     public static int NumberOf(string name) => int.Parse(name.AsSpan(1)) - 1;
 
     /// <summary>What all nodes of a cluster have in common.</summary>
-    public static RaftOptions SharedOptions(Random random, Mutant mutant)
+    public static RaftCoreOptions SharedOptions(Random random, Mutant mutant)
     {
         int heartbeat = random.Next(2, 6);
         int timeout = heartbeat * random.Next(2, 6);
         int appendBytes = random.Next(100, 4_000);
-        return new RaftOptions
+        return new RaftCoreOptions
         {
             Group = Group,
             Self = default,
@@ -113,7 +113,7 @@ internal sealed class NodeProfile
         };
     }
 
-    public RaftOptions Narrow(RaftOptions options) => options with
+    public RaftCoreOptions Narrow(RaftCoreOptions options) => options with
     {
         AppendBytesMax = _shared.AppendBytesMax,
         InflightMax = _shared.InflightMax,

@@ -1,4 +1,4 @@
-using Wiber.Client.Services;
+using Wiber.Platform.Files;
 
 namespace Wiber.Simulation.Cluster;
 

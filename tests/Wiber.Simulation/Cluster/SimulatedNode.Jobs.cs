@@ -77,7 +77,7 @@ internal sealed partial class SimulatedNode : IJobScheduler
     private object Decorate(object options, int life) => options switch
     {
         PersistentState state => StorageMutants.Change(_world.Mutant, state, () => ReadAll(Log)),
-        RaftOptions raft => _profile.Narrow(raft) with
+        RaftCoreOptions raft => _profile.Narrow(raft) with
         {
             HasMessagesThrough = _world.Mutant == Mutant.SnapshotBeforeFetch ? _ => true : raft.HasMessagesThrough,
             VoteLimit = _world.Mutant == Mutant.VotesBeforeAskingPeers ? () => Runtime.Health.Votes.GetLimit(true) : raft.VoteLimit,

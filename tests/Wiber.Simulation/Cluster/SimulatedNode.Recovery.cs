@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using Wiber.Client.Processes;
 using Wiber.Node.Background.Recovery;
 using Wiber.Node.Host;
 using Wiber.Node.Peers;
@@ -7,6 +6,7 @@ using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Repair;
+using Wiber.Protocol.Processes;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Runs;
 using Wiber.Simulation.Storage;
@@ -29,7 +29,7 @@ internal sealed partial class SimulatedNode
 
     public RecoveryAction.Wait? Wait => IsUp ? Runtime.Health.Recovery.Wait : _recovery?.Wait;
 
-    public bool IsInConflict => _recovery?.Fault is Fault.Conflict;
+    public bool IsInConflict => _recovery?.Fault is DataFault.Conflict;
 
     public bool HasUncertainEnd => UncertainEnd.IsRecorded(_disk) || (_mayBeTorn && _recovery is not null);
 
@@ -183,7 +183,7 @@ internal sealed partial class SimulatedNode
         Census.CheckKept(this, action is RecoveryAction.Wait ? [] : before.Concat(dropped));
         if (action is RecoveryAction.Rebuild)
         {
-            Check.That(_recovery!.Fault is Fault.Unusable, $"{Name} rebuilds although it has its vote: {_recovery.Fault!.Cause}");
+            Check.That(_recovery!.Fault is DataFault.Unusable, $"{Name} rebuilds although it has its vote: {_recovery.Fault!.Cause}");
             Check.That(
                 _checker.IsForked || _checker.MembershipsInForce.Any(members =>
                     2 * members.Voters.Count(id => Calls.Find(id) is { IsUp: true, KnowsOfArchiveLoss: false }) > members.Voters.Count),
@@ -202,8 +202,8 @@ internal sealed partial class SimulatedNode
         else if (_recovery!.Fault is not null)
         {
             (Record.MayDiffer, _isDamaged, _refetchesThrough) = (true, true, _checker.Committed);
-            Record.AwaitsState |= _recovery.Fault is Fault.Dispensable;
-            _archiveRecord = _recovery.Fault is Fault.Manifest
+            Record.AwaitsState |= _recovery.Fault is DataFault.Dispensable;
+            _archiveRecord = _recovery.Fault is DataFault.Manifest
                 ? new ArchiveRecord(Name) { CorruptFile = _archiveRecord.CorruptFile, MayLackFiles = true }
                 : _archiveRecord;
         }

@@ -1,3 +1,4 @@
+using Wiber.Client.Api;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -6,12 +7,11 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Api;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Clients;
 using Wiber.Simulation.Cluster;
-using MissedRuns = Wiber.Client.Api.MissedRuns;
-using PlannedDelivery = Wiber.Client.Api.PlannedDelivery;
 
 namespace Wiber.Simulation.Faults;
 

@@ -1,9 +1,9 @@
-using Wiber.Client.Api;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Api;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Cluster;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.Simulation.Faults;
 
@@ -20,7 +20,7 @@ internal sealed class DigestDrill(World world, List<SimulatedNode> members, Acti
     public void Run()
     {
         SimulatedNode[] voters = [.. members.Where(node => node.Core.Membership.IsVoter(node.Id))];
-        TopicDescription? topic = Leader!.Broker.ListTopics()
+        TopicMetadata? topic = Leader!.Broker.ListTopics()
             .Where(each => each.Name != PlannedDelivery.WaitingTopic)
             .MaxBy(each => each.Partitions.Max(partition => partition.MessageCount));
         if (voters.Length < 3 || topic is null)

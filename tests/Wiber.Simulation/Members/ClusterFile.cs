@@ -11,9 +11,9 @@ internal sealed class ClusterFile
     private const int PeerPort = 2;
 
     private readonly List<string> _names;
-    private readonly Client.Configuration.RaftOptions _raft;
+    private readonly RaftOptions _raft;
 
-    public ClusterFile(IEnumerable<string> names, Node.Raft.RaftOptions raft)
+    public ClusterFile(IEnumerable<string> names, RaftCoreOptions raft)
     {
         const int TickMs = World.TickUs / 1_000;
         _raft = new()

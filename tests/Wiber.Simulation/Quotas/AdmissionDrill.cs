@@ -1,3 +1,4 @@
+using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
@@ -7,9 +8,10 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Runs;
-using WiberErrorCodes = Wiber.Client.Api.WiberErrorCodes;
 
 namespace Wiber.Simulation.Quotas;
 

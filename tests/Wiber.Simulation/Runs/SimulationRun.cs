@@ -108,7 +108,7 @@ public sealed partial class SimulationRun
         int machines = options.IsBootstrapDrill ? BootstrapDrill.Machines : voters + (plan.ChangeInterval > 0 ? SpareMachines : 0);
         _network = new SimulatedNetwork(_world, machines);
         _checker = new SafetyChecker(_model, () => events.NowUs, () => _nodes.Where(node => node.IsUp).Select(node => node.Name));
-        RaftOptions raft = NodeProfile.SharedOptions(random, options.Mutant);
+        RaftCoreOptions raft = NodeProfile.SharedOptions(random, options.Mutant);
         raft = plan.BytesPerSecond == 0 ? raft : raft with { BacklogBytesMin = 200, TransitTicksMax = random.Next(10, 200) };
         _electionTimeoutUs = raft.ElectionTimeoutTicksMin * World.TickUs;
         var retention = new RetentionLimits(

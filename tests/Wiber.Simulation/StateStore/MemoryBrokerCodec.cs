@@ -61,7 +61,7 @@ internal static class MemoryBrokerCodec
     {
         var contents = new MemoryBrokerContents
         {
-            Applied = reader.ReadRow<LogHash>(),
+            Applied = reader.ReadRow<RollingHash>(),
             ClusterVersion = reader.ReadInt32(),
             LogBytes = reader.ReadInt64(),
             Trim = reader.ReadRow<LogTrim>(),

@@ -8,7 +8,7 @@ namespace Wiber.Simulation.StateStore;
 /// <summary>All rows of a store in memory.</summary>
 internal sealed class MemoryBrokerContents
 {
-    public LogHash Applied { get; set; } = LogHash.Start;
+    public RollingHash Applied { get; set; } = RollingHash.Start;
 
     public int ClusterVersion { get; set; } = Node.Broker.ClusterVersion.First;
 

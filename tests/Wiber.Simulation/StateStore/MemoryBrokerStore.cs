@@ -235,9 +235,9 @@ internal sealed class MemoryBrokerStore : IBrokerStore
 }
 
 /// <summary>A copy of a store in memory.</summary>
-internal sealed class MemoryBrokerSnapshot(LogHash applied, byte[] content) : IBrokerSnapshot
+internal sealed class MemoryBrokerSnapshot(RollingHash applied, byte[] content) : IBrokerSnapshot
 {
-    public LogHash Applied { get; } = applied;
+    public RollingHash Applied { get; } = applied;
 
     public long Length => content.Length;
 

@@ -1,6 +1,6 @@
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Processes;
 using Wiber.Testing;
 
 namespace Wiber.Trials.Corruptions;

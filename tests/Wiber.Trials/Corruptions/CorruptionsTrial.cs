@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
-using Wiber.Client;
+using Wiber.Admin;
 using Wiber.Client.Api;
-using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
+using Wiber.Platform.Backups;
 using Wiber.Testing;
 
 namespace Wiber.Trials.Corruptions;

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using Wiber.Client;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Trials.Corruptions;
 

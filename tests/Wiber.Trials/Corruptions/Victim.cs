@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 using Wiber.Testing;
 
 namespace Wiber.Trials.Corruptions;

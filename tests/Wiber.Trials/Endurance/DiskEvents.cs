@@ -1,4 +1,4 @@
-using Wiber.Client.Processes;
+using Wiber.Protocol.Processes;
 using Wiber.Testing;
 using Wiber.Testing.Endurance;
 

@@ -1,5 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Protocol.Api;
 using Wiber.Testing.Endurance;
 using Wiber.Testing.Networks;
 using Wiber.Trials.Endurance.Clients;

@@ -1,5 +1,6 @@
 using System.Net;
 using Wiber.Client.Api;
+using Wiber.Protocol.Api;
 using Wiber.Testing.Endurance;
 using Wiber.Testing.Networks;
 

@@ -1,5 +1,6 @@
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Processes;
 using Wiber.Testing.Disks;
 using Wiber.Testing.Networks;
 

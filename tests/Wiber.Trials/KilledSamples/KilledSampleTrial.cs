@@ -1,4 +1,4 @@
-using Wiber.Client.Backups;
+using Wiber.Platform.Backups;
 using Wiber.Testing;
 
 namespace Wiber.Trials.KilledSamples;

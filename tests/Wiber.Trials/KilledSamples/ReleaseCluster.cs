@@ -3,7 +3,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 using Wiber.Testing;
 
 namespace Wiber.Trials.KilledSamples;

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using Confluent.Kafka;
+using Wiber.Admin.Processes;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Testing;
 using Wiber.Testing.Requests;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
-using Wiber.Client.Processes;
 using Wiber.Testing;
 
 namespace Wiber.Trials.Workers;

@@ -5,7 +5,6 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Testing;
 using Wiber.Testing.Jobs;
-using JobAttempt = Wiber.Testing.Jobs.JobAttempt;
 
 namespace Wiber.Trials.Workers;
 
@@ -106,14 +105,14 @@ internal sealed class QueueSteering(TestCluster cluster, string folder)
 
     private void CheckRecords(JobHistory history)
     {
-        ILookup<int, JobAttempt> attempts = history.Attempts.ToLookup(each => each.Job);
+        ILookup<int, RecordedAttempt> attempts = history.Attempts.ToLookup(each => each.Job);
         foreach ((int number, long time) in _cancelledAt)
         {
             Require(attempts[number].All(each => each.Began < time), $"job {number} began after its cancellation");
         }
 
-        JobAttempt[] postponed = JobAttempt.Parse(Directory.EnumerateFiles(folder, "*.postponed").SelectMany(File.ReadLines));
-        foreach (JobAttempt first in postponed)
+        RecordedAttempt[] postponed = RecordedAttempt.Parse(Directory.EnumerateFiles(folder, "*.postponed").SelectMany(File.ReadLines));
+        foreach (RecordedAttempt first in postponed)
         {
             // The tolerance covers the difference between this clock and cluster time.
             Require(
@@ -122,7 +121,7 @@ internal sealed class QueueSteering(TestCluster cluster, string folder)
                 $"job {first.Job} ran before its postponement had passed");
         }
 
-        JobAttempt[] limited = [.. history.Attempts.Where(each => each.Began < _limitedUntil)];
+        RecordedAttempt[] limited = [.. history.Attempts.Where(each => each.Began < _limitedUntil)];
         int peak = limited.Select(at => limited.Count(each => each.Began <= at.Began && at.Began < each.Ended)).DefaultIfEmpty().Max();
         Require(peak <= Limit, $"{peak} jobs ran at once, but the limit was {Limit}");
         Console.WriteLine(

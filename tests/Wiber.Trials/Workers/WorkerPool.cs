@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Reflection;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 using Wiber.Testing;
 using Wiber.Testing.Jobs;
 
@@ -95,7 +95,7 @@ internal sealed class WorkerPool(TestCluster cluster, string mode, string folder
         Kinds.Except(history.Attempts.Where(each => each.Succeeded).Select(KindOf))
             .Select(kind => $"no {kind} worker finished a job");
 
-    public static string KindOf(JobAttempt attempt) => attempt.Worker.Split('-')[0];
+    public static string KindOf(RecordedAttempt attempt) => attempt.Worker.Split('-')[0];
 
     /// <summary>Returns a path that the project file provides.</summary>
     public static string BuildPath(string name) =>

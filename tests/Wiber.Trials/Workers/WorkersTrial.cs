@@ -164,7 +164,7 @@ internal sealed class WorkersTrial(WorkersOptions options, TestCluster cluster, 
                     each.Published,
                     _acknowledgements.Find(each.Stored.Partition, each.Stored.Offset!.Value))),
             ],
-            JobAttempt.Parse(Directory.EnumerateFiles(folder, "*.records").SelectMany(File.ReadLines)),
+            RecordedAttempt.Parse(Directory.EnumerateFiles(folder, "*.records").SelectMany(File.ReadLines)),
             stops,
             [.. dead.Select(message => JsonSerializer.Deserialize<Job>(message.GetText())!.Number)],
             JobPlan.AttemptLimit,
@@ -177,14 +177,14 @@ internal sealed class WorkersTrial(WorkersOptions options, TestCluster cluster, 
         Console.WriteLine(
             $"{elapsed.TotalSeconds:F0} s; {history.Stops.Count - kills} workers stopped, {kills} killed; "
             + $"{_leaderKills} leaders killed");
-        foreach (IGrouping<string, JobAttempt> kind in history.Attempts.GroupBy(WorkerPool.KindOf))
+        foreach (IGrouping<string, RecordedAttempt> kind in history.Attempts.GroupBy(WorkerPool.KindOf))
         {
             Console.WriteLine(
                 $"{kind.Key}: {kind.Count(each => each.Succeeded)} attempts succeeded, {kind.Count(each => each.Failed)} failed, "
                 + $"{kind.Count(each => each.Ended is null)} were interrupted");
         }
 
-        ILookup<int, JobAttempt> successes = history.Attempts.Where(each => each.Succeeded).ToLookup(each => each.Job);
+        ILookup<int, RecordedAttempt> successes = history.Attempts.Where(each => each.Succeeded).ToLookup(each => each.Job);
         Console.WriteLine(
             $"{successes.Count} jobs succeeded, {successes.Count(job => job.Count() > 1)} of them more than once; "
             + $"{history.DeadLetters.Count} dead letters");

@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
+using Wiber.Admin;
+using Wiber.Admin.Reading;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Backups;
 using Wiber.Client.Consuming;
-using Wiber.Client.Reading;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Platform.Backups;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.OpenApi;

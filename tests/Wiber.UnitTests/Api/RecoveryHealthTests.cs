@@ -2,10 +2,11 @@ using System.Net;
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Node.Background.Health;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
+using Wiber.Protocol.Api;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 

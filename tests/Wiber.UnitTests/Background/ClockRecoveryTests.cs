@@ -34,7 +34,7 @@ public sealed class ClockRecoveryTests
     [Fact]
     public void The_first_entry_of_a_leader_is_timed_like_every_other()
     {
-        var options = new RaftOptions
+        var options = new RaftCoreOptions
         {
             Group = Group,
             Self = new NodeId("n1"),

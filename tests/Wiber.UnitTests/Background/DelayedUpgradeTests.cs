@@ -9,10 +9,9 @@ using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Api;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker;
-using PlannedDelivery = Wiber.Client.Api.PlannedDelivery;
-using PlannedDeliveryHeaders = Wiber.Client.Api.PlannedDeliveryHeaders;
 
 namespace Wiber.UnitTests.Background;
 

@@ -19,7 +19,7 @@ public sealed class FoundingRuleTests
         "c",
         "cluster.toml",
         "data",
-        new Wiber.Client.Configuration.RaftOptions(),
+        new RaftOptions(),
         Enumerable.Range(1, 3).Select(i => new NodeConfig { Id = $"n{i}", Host = "127.0.0.1", Port = 9100 + i }));
 
     [Fact]

@@ -1,8 +1,8 @@
-using Wiber.Client.Backups;
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Platform.Backups;
 
 namespace Wiber.UnitTests.Background;
 

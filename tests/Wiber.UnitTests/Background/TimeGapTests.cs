@@ -1,7 +1,8 @@
+using Wiber.Admin.Diagnostics;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Retention;

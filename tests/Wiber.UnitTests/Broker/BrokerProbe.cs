@@ -100,7 +100,7 @@ internal static class BrokerProbe
     {
         var text = new StringBuilder();
         text.AppendLine($"{broker.Applied} digest {broker.TryDigest(broker.AppliedIndex, 0)?.Hash}");
-        foreach (TopicDescription topic in broker.ListTopics())
+        foreach (TopicMetadata topic in broker.ListTopics())
         {
             text.AppendLine($"{topic.Number} {topic.Name} {topic.Config} {string.Join(' ', topic.Partitions)}");
             for (int partition = 0; partition < topic.Partitions.Count; partition++)

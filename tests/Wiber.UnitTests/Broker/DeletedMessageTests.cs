@@ -37,7 +37,7 @@ public sealed class DeletedMessageTests
         Delete(9);
         foreach (MessageBroker broker in (MessageBroker[])[_broker, Restart()])
         {
-            Assert.Equal(new PartitionDescription(0, 0, 10, 7), broker.FindTopic("t")!.Partitions[0]);
+            Assert.Equal(new PartitionMetadata(0, 0, 10, 7), broker.FindTopic("t")!.Partitions[0]);
             Assert.Equal(["1", "2", "4", "5", "6", "7", "8"], broker.Read("t", 0, 0, 100, 1000).Payloads());
             Assert.Equal(["4", "5"], broker.Read("t", 0, 3, 2, 1000).Payloads());
             Assert.Equal(["7", "8"], broker.ReadLast("t", 0, 2, 1000).Payloads());
@@ -148,7 +148,7 @@ public sealed class DeletedMessageTests
         ApplyOutcome trimmed = Apply(new TrimPartitions([new PartitionBeginning(0, 0, 9)]));
 
         Assert.Equal(4, trimmed.RemovedCount);
-        Assert.Equal(new PartitionDescription(0, 9, 20, 6), _broker.FindTopic("t")!.Partitions[0]);
+        Assert.Equal(new PartitionMetadata(0, 9, 20, 6), _broker.FindTopic("t")!.Partitions[0]);
         Assert.Equal(["9", "11"], _broker.Read("t", 0, 0, 2, 1000).Payloads());
         Restart();
         Assert.Equal([10, 12, 14, 16, 18], _store.Load().Holes.Select(hole => hole.Offset));

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.UnitTests.Broker;
 

@@ -1,6 +1,6 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.UnitTests.Broker;
 

@@ -26,7 +26,7 @@ internal sealed class SqliteBench : IDisposable
 
     public MessageBroker Broker { get; private set; }
 
-    public PartitionDescription Partition => Broker.FindTopic("t")!.Partitions[0];
+    public PartitionMetadata Partition => Broker.FindTopic("t")!.Partitions[0];
 
     public ApplyOutcome Apply(BrokerCommand command) => Broker.Apply(Log.AppendCommand(command));
 

@@ -1,4 +1,3 @@
-using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -6,6 +5,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Protocol.Messages;
 using Wiber.UnitTests.Broker.Retention.Legacy;
 
 namespace Wiber.UnitTests.Broker;

@@ -1,6 +1,7 @@
 using System.Text.Json;
-using Wiber.Client;
-using Wiber.Client.Backups;
+using Wiber.Admin.Backups;
+using Wiber.Platform.Backups;
+using Wiber.Protocol.Messages;
 using Wiber.UnitTests.Tui;
 
 namespace Wiber.UnitTests.Client;

@@ -1,4 +1,4 @@
-using Wiber.Client.Backups;
+using Wiber.Platform.Backups;
 
 namespace Wiber.UnitTests.Client;
 

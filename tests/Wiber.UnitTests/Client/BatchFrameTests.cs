@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.UnitTests.Client;
 
@@ -16,7 +17,7 @@ public sealed class BatchFrameTests
         while (!rest.IsEmpty)
         {
             Assert.True(BatchFrame.TryRead(ref rest, out ReadOnlySpan<byte> batch, out uint checksum, out _));
-            Assert.Equal(Wiber.Client.Crc32C.Compute(batch), checksum);
+            Assert.Equal(Crc32C.Compute(batch), checksum);
             found.Add(Encoding.UTF8.GetString(batch));
         }
 

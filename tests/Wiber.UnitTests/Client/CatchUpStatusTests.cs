@@ -1,7 +1,7 @@
 using System.Text.Json;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Lifecycle;
 using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Client;

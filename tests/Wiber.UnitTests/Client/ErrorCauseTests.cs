@@ -3,7 +3,9 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Node.Api.Jobs;
+using Wiber.Protocol.Api.Groups;
 
 namespace Wiber.UnitTests.Client;
 

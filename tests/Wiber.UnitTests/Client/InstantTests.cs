@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
-using Wiber.Client.Api;
-using Wiber.Client.Text;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Text;
 
 namespace Wiber.UnitTests.Client;
 
@@ -24,7 +24,7 @@ public sealed class InstantTests
     [InlineData("9999-12-31T23:59:59.9999999Z", "9999-12-31T23:59:59.9999999Z")]
     public void What_rfc_3339_writes_is_read(string text, string utc)
     {
-        Assert.True(Instant.TryParse(text, out DateTimeOffset time));
+        Assert.True(InstantText.TryParse(text, out DateTimeOffset time));
         Assert.Equal(TimeSpan.Zero, time.Offset);
         Assert.Equal(utc, time.UtcDateTime.ToString("O", CultureInfo.InvariantCulture));
         Assert.Equal(time, JsonSerializer.Deserialize($"{{\"topic\":\"t\",\"time\":\"{text}\"}}", WiberJsonContext.Default.GroupReset)!.Time);
@@ -59,7 +59,7 @@ public sealed class InstantTests
     [InlineData("+026-01-31T12:00:00Z")]
     public void Anything_else_is_none(string text)
     {
-        Assert.False(Instant.TryParse(text, out _));
+        Assert.False(InstantText.TryParse(text, out _));
         string json = JsonSerializer.Serialize(new Dictionary<string, string> { ["topic"] = "t", ["time"] = text });
         Assert.Throws<JsonException>(() => JsonSerializer.Deserialize(json, WiberJsonContext.Default.GroupReset));
     }
@@ -74,18 +74,18 @@ public sealed class InstantTests
     [InlineData("2026-01-31 12:00:00 +0530", "2026-01-31T06:30:00.0000000Z")]
     public void People_may_be_shorter(string text, string utc)
     {
-        Assert.True(Instant.TryParseTyped(text, DateTimeStyles.AssumeUniversal, out DateTimeOffset time));
+        Assert.True(InstantText.TryParseTyped(text, DateTimeStyles.AssumeUniversal, out DateTimeOffset time));
         Assert.Equal(utc, time.UtcDateTime.ToString("O", CultureInfo.InvariantCulture));
     }
 
     [Fact]
     public void A_time_without_a_date_or_an_offset_is_local()
     {
-        Assert.True(Instant.TryParseTyped("9:30", DateTimeStyles.AssumeLocal, out DateTimeOffset time));
+        Assert.True(InstantText.TryParseTyped("9:30", DateTimeStyles.AssumeLocal, out DateTimeOffset time));
         Assert.Equal(new TimeSpan(9, 30, 0), time.LocalDateTime.TimeOfDay);
         Assert.InRange(time, DateTimeOffset.Now.AddDays(-1), DateTimeOffset.Now.AddDays(1));
-        Assert.True(Instant.IsPastTimeOfDay("0:00"));
-        Assert.False(Instant.IsPastTimeOfDay("2020-01-01 0:00"));
+        Assert.True(InstantText.IsPastTimeOfDay("0:00"));
+        Assert.False(InstantText.IsPastTimeOfDay("2020-01-01 0:00"));
     }
 
     [Theory]
@@ -100,5 +100,5 @@ public sealed class InstantTests
     [InlineData("04.03.2027")]
     [InlineData("4. 3. 2027 12:00")]
     public void What_is_wrong_by_the_rfc_is_wrong_for_people_too(string text) =>
-        Assert.False(Instant.TryParseTyped(text, DateTimeStyles.AssumeUniversal, out _));
+        Assert.False(InstantText.TryParseTyped(text, DateTimeStyles.AssumeUniversal, out _));
 }

@@ -1,4 +1,5 @@
 using Wiber.Client.Api.Groups;
+using Wiber.Protocol.Api.Groups;
 
 namespace Wiber.UnitTests.Client;
 

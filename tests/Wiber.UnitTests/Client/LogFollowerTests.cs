@@ -1,6 +1,7 @@
+using Wiber.Admin.Logs;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Logs;
-using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
 
 namespace Wiber.UnitTests.Client;
 

@@ -1,7 +1,8 @@
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Members;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Members;
-using Wiber.Client.Processes;
 
 namespace Wiber.UnitTests.Client;
 

@@ -1,4 +1,4 @@
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.UnitTests.Client;
 

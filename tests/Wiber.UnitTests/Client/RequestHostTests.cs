@@ -1,5 +1,5 @@
 using Wiber.Client.Configuration;
-using Wiber.Client.Security;
+using Wiber.Platform.Security;
 
 namespace Wiber.UnitTests.Client;
 

@@ -10,10 +10,9 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker;
-using Problem = Wiber.Node.Api.Problems.Problem;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
 
 namespace Wiber.UnitTests.Client;
 
@@ -68,7 +67,7 @@ public sealed class SingleMessageTests
         _broker.Apply(_log.AppendCommand(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero)));
         foreach (int? partition in new int?[] { null, 2 })
         {
-            TopicDescription topic = Topic(partitions: 5);
+            TopicMetadata topic = Topic(partitions: 5);
             var single = new MessageBatchWriter();
             Assert.True(EncodedBody.TryEncode("t", message, Identity with { Partition = partition }, single));
             RoutedBatch routed = EncodedPublish.ReadFrame(_router, topic, single.Body.Span, new(1, null, partition is not null, 0));
@@ -93,11 +92,11 @@ public sealed class SingleMessageTests
         Assert.Equal(WiberErrorCodes.InvalidMessage, Refuse().Code);
     }
 
-    private static TopicDescription Topic(int partitions) => new(
+    private static TopicMetadata Topic(int partitions) => new(
         1,
         "t",
         TopicConfig.Default,
-        [.. Enumerable.Range(0, partitions).Select(number => new Wiber.Node.Broker.Model.PartitionDescription(number, 0, 0, 0))]);
+        [.. Enumerable.Range(0, partitions).Select(number => new PartitionMetadata(number, 0, 0, 0))]);
 
     [Fact]
     public void What_nodes_would_refuse_is_left_to_them()

@@ -1,5 +1,5 @@
 using System.Text;
-using Wiber.Client.Text;
+using Wiber.Protocol.Text;
 
 namespace Wiber.UnitTests.Client;
 

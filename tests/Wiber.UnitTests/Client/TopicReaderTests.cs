@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using Wiber.Admin.Reading;
 using Wiber.Client.Api;
-using Wiber.Client.Reading;
 
 namespace Wiber.UnitTests.Client;
 

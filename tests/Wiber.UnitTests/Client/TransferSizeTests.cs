@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
+using Wiber.Admin.Reading;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;

@@ -1,3 +1,4 @@
+using Wiber.Client.Api;
 using Wiber.Node.Clock;
 
 namespace Wiber.UnitTests.Clock;
@@ -138,7 +139,7 @@ public sealed class ClockDisciplineTests
 
         Follow();
 
-        Wiber.Client.Api.PeerClock liar = _discipline.Describe(_source.Now).Peers.Single(peer => peer.Liar);
+        PeerClock liar = _discipline.Describe(_source.Now).Peers.Single(peer => peer.Liar);
         Assert.Equal("n3", liar.Node);
         Assert.InRange(liar.OutsideUs, 120_000, 120_400);
         Assert.InRange(ClusterOffsetUs - _source.Now.DifferenceUs, -10, 10);
@@ -537,7 +538,7 @@ public sealed class ClockDisciplineTests
         _discipline.EndRound(_source.Now, View(isLeading: false, term: 2));
     }
 
-    private static ClusterView View(bool isLeading, ulong term) => new(isLeading, term, Voters);
+    private static ClockGroup View(bool isLeading, ulong term) => new(isLeading, term, Voters);
 
     private ClockVerdict Lead(ulong term) => _discipline.Decide(_source.Now, View(isLeading: true, term));
 

@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
 using Mono.Cecil;
 using Mono.Cecil.Cil;
+using Wiber.Admin.Reading;
 using Wiber.Client;
-using Wiber.Client.Reading;
 using Wiber.Node.Raft;
 
 namespace Wiber.UnitTests.Clock;

@@ -1,7 +1,9 @@
 using System.Globalization;
 using System.Text.Json;
+using Wiber.Admin.Faults;
 using Wiber.Client.Api;
 using Wiber.Client.Faults;
+using Wiber.Protocol.Faults;
 
 namespace Wiber.UnitTests.Faults;
 

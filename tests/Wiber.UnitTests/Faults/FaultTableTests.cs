@@ -5,6 +5,7 @@ using Wiber.Client.Faults;
 using Wiber.Node.Api.Faults;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Faults;
 
 namespace Wiber.UnitTests.Faults;
 

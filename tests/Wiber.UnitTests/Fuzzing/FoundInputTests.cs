@@ -2,15 +2,15 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Text;
-using Wiber.Client;
-using Wiber.Client.Measuring;
-using Wiber.Client.Text;
 using Wiber.Node.Api.Compatibility.Chat;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Platform.Measuring;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Text;
 using Wiber.Simulation.Storage;
 using Wiber.UnitTests.Storage;
 
@@ -114,7 +114,7 @@ public sealed class FoundInputTests
     public void A_snapshot_of_fewer_than_no_bytes_is_refused()
     {
         byte[] snapshot = new byte[SnapshotHeader.Bytes];
-        new SnapshotHeader(new LogHash(new LogIndex(90), 1), ContentBytes: -1, Crc32C.Compute([])).Write(snapshot);
+        new SnapshotHeader(new RollingHash(new LogIndex(90), 1), ContentBytes: -1, Crc32C.Compute([])).Write(snapshot);
 
         Assert.Throws<InvalidSnapshotException>(() => SnapshotHeader.Read(new MemoryStream(snapshot)));
     }

@@ -1,9 +1,9 @@
 using System.Text;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Measuring;
 using Wiber.Gateway;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.UnitTests.Gateway;
 

@@ -123,7 +123,7 @@ public sealed class LiveTests
     [Fact]
     public void The_leader_is_the_one_of_the_highest_term_that_is_up()
     {
-        StateFrame frame = ClusterView.Compose(
+        StateFrame frame = ClusterSummary.Compose(
             "wiber",
             [Node("n1", "suspended", "leader", 3, 10), Node("n2", "up", "leader", 4, 12), Node("n3", "up", "follower", 4, 9)],
             new MessageCount(99, DateTimeOffset.UnixEpoch),
@@ -143,7 +143,7 @@ public sealed class LiveTests
         NodeView[] nodes = [.. members.Select(member => Node(member.Id, "up", member.Id == "n1" ? "leader" : "follower", 1, 1))
             .Select(node => node with { Status = node.Status! with { Members = members }, SilentMs = node.Id == "n3" ? 5_000 : 0 })];
 
-        StateFrame frame = ClusterView.Compose("wiber", nodes, null, DateTimeOffset.UnixEpoch);
+        StateFrame frame = ClusterSummary.Compose("wiber", nodes, null, DateTimeOffset.UnixEpoch);
 
         Assert.Equal(new MarginView(3, 2, 2, 0), frame.Margin);
         Assert.Equal(["n1", "n2"], frame.Nodes.Where(node => node.Loss!.LacksMajority).Select(node => node.Id));
@@ -155,7 +155,7 @@ public sealed class LiveTests
         NodeView node = Node("n1", "up", "follower", 1, 1);
         node = node with { Status = node.Status! with { Clock = new ClockSummary { State = "following", OffsetUs = -3_000_000 } } };
 
-        Assert.Equal(3_000_000, ClusterView.Compose("wiber", [node], null, DateTimeOffset.UnixEpoch).Point.Nodes[0].OffsetUs);
+        Assert.Equal(3_000_000, ClusterSummary.Compose("wiber", [node], null, DateTimeOffset.UnixEpoch).Point.Nodes[0].OffsetUs);
     }
 
     [Fact]
@@ -378,7 +378,7 @@ public sealed class LiveTests
     }
 
     private static string RoleOf(NodeView node) =>
-        ClusterView.Compose("wiber", [node], null, DateTimeOffset.UnixEpoch).Point.Nodes.Single().Role;
+        ClusterSummary.Compose("wiber", [node], null, DateTimeOffset.UnixEpoch).Point.Nodes.Single().Role;
 
     private static NodeView Node(string id, string state, string role, long term, long index) => new()
     {

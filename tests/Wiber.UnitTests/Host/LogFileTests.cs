@@ -1,8 +1,9 @@
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
+using Wiber.Admin.Logs;
 using Wiber.Client.Configuration;
-using Wiber.Client.Logs;
 using Wiber.Node.Host;
+using Wiber.Platform.Logs;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Host;

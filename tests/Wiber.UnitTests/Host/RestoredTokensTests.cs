@@ -1,8 +1,10 @@
 using System.Net;
 using System.Text;
 using Wiber.Client.Backups;
-using Wiber.Client.Files;
 using Wiber.Client.Security;
+using Wiber.Platform.Files;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Security;
 

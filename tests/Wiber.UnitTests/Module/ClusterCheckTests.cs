@@ -1,7 +1,8 @@
 using System.Text.Json;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client.Api;
 using Wiber.Client.Diagnostics;
-using Wiber.Client.Lifecycle;
+using Wiber.Client.Problems;
 using Wiber.PowerShell.Diagnostics;
 
 namespace Wiber.UnitTests.Module;

@@ -40,5 +40,5 @@ public sealed class DuplicateWatchTests
     }
 
     private static PeerHello HelloOf(string? process, string host) =>
-        new("c", 1, new NodeId("n2", 2), new NodeAddress(new Uri($"http://{host}/"), null), new NodeId("n1", 1)) { Process = process };
+        new("c", 1, new NodeId("n2", 2), new NodeEndpoints(new Uri($"http://{host}/"), null), new NodeId("n1", 1)) { Process = process };
 }

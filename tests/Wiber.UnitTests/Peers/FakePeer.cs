@@ -21,12 +21,12 @@ internal sealed class FakePeer : IDisposable
     public FakePeer()
     {
         _listener.Start();
-        Address = new NodeAddress(new Uri($"http://{_listener.LocalEndpoint}"), null);
+        Address = new NodeEndpoints(new Uri($"http://{_listener.LocalEndpoint}"), null);
     }
 
     public NodeId Id { get; } = new($"peer-{Guid.NewGuid():N}", 2);
 
-    public NodeAddress Address { get; }
+    public NodeEndpoints Address { get; }
 
     /// <summary>Whether the node has opened a connection that <see cref="Accept"/> has not returned yet. A control stream does not count.</summary>
     public bool HasConnection => HasArrived(_requests);

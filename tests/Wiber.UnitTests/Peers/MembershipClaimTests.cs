@@ -37,7 +37,7 @@ public sealed class MembershipClaimTests
     {
         var peers = new RetiredPeers(NullLogger.Instance);
         Member old = MemberOf("n3", 3, MemberRole.Voter);
-        var address = new NodeAddress(new Uri("http://old:2"), new Uri("http://old:1"));
+        var address = new NodeEndpoints(new Uri("http://old:2"), new Uri("http://old:1"));
         const long Later = RetiredPeers.ReportAfterMs;
 
         peers.Note(old.Id, address, 0);

@@ -18,7 +18,7 @@ public sealed class NodeAddressesTests
     private readonly NodeAddresses _addresses;
 
     public NodeAddressesTests() => _addresses = new NodeAddresses(
-        new ClusterConfig("c", "cluster.toml", "data", new Wiber.Client.Configuration.RaftOptions(), _nodes), () => _nodes);
+        new ClusterConfig("c", "cluster.toml", "data", new RaftOptions(), _nodes), () => _nodes);
 
     [Fact]
     public void A_moved_member_is_listed_with_its_new_address()
@@ -61,7 +61,7 @@ public sealed class NodeAddressesTests
     [Fact]
     public void Of_a_node_that_does_not_say_where_clients_reach_it_others_may()
     {
-        var peersOnly = new NodeAddress(At("configured").Peers, null);
+        var peersOnly = new NodeEndpoints(At("configured").Peers, null);
         _addresses.NoteFound("n2", peersOnly);
         Assert.Equal("configured", _addresses.ClientUri(Logged).Host);
 
@@ -120,17 +120,17 @@ public sealed class NodeAddressesTests
     public void An_invalid_Kafka_announcement_is_ignored(string header) => Assert.Null(KafkaListener.FromHeader(header));
 
     /// <summary>Passes the address through the headers of a peer request.</summary>
-    private void Announce(string name, NodeAddress address)
+    private void Announce(string name, NodeEndpoints address)
     {
         using var request = new HttpRequestMessage();
         address.WriteTo(request.Headers);
         var headers =
             new HeaderDictionary(request.Headers.ToDictionary(each => each.Key, each => new StringValues(each.Value.Single())));
-        Assert.True(NodeAddress.TryRead(headers, _addresses.Scheme, out NodeAddress? received));
+        Assert.True(NodeEndpoints.TryRead(headers, _addresses.Scheme, out NodeEndpoints? received));
         _addresses.NoteSaid(name, received);
     }
 
-    private NodeAddress At(string host) => _addresses.At(host, 9102, 10102);
+    private NodeEndpoints At(string host) => _addresses.At(host, 9102, 10102);
 
     private IEnumerable<string> Hosts() => _addresses.Of("n2", Logged).Select(address => address.Peers.Host);
 }

@@ -7,7 +7,7 @@ namespace Wiber.UnitTests.Peers;
 /// <summary>Goal: both ends of a stream mean the same nodes, and half a greeting is none.</summary>
 public sealed class PeerHelloTests
 {
-    private static readonly NodeAddress Address = new(new Uri("http://127.0.0.1:10101/"), new Uri("http://127.0.0.1:9101/"));
+    private static readonly NodeEndpoints Address = new(new Uri("http://127.0.0.1:10101/"), new Uri("http://127.0.0.1:9101/"));
 
     private static readonly PeerHello Hello = new(
         "c", 1, new NodeId("n1", 0xfeed), Address, new NodeId("n2", 0xbeef));

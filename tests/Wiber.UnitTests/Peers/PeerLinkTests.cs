@@ -8,7 +8,7 @@ namespace Wiber.UnitTests.Peers;
 /// <summary>Goal: a link to a peer is never given up, whatever its connections throw.</summary>
 public sealed class PeerLinkTests
 {
-    private static readonly NodeAddress Here = new(new Uri("http://127.0.0.1:1"), null);
+    private static readonly NodeEndpoints Here = new(new Uri("http://127.0.0.1:1"), null);
 
     [Fact]
     public async Task Whatever_a_connection_throws_the_link_tries_again()

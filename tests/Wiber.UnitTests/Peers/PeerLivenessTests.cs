@@ -1,11 +1,11 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Measuring;
-using Wiber.Client.Processes;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Platform.Measuring;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Failover;

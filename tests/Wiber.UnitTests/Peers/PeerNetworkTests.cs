@@ -14,7 +14,7 @@ public sealed class PeerNetworkTests : IAsyncLifetime
         1,
         MemberOf(Self),
         new NodeAddresses(new ClusterConfig(
-            "c", "cluster.toml", "data", new Wiber.Client.Configuration.RaftOptions(), [])),
+            "c", "cluster.toml", "data", new RaftOptions(), [])),
         new PeerTraffic(Self, new PeerIsolation(), new PeerMessageLog(() => 0, () => 0)),
         new NodeSecurity(),
         new PeerLiveness(),
@@ -83,5 +83,5 @@ public sealed class PeerNetworkTests : IAsyncLifetime
     private static Member MemberOf(NodeId id) => new(id, MemberRole.Voter, "127.0.0.1", 1, 2);
 
     private static PeerHello HelloOf(NodeId from) =>
-        new("c", 1, from, new NodeAddress(new Uri("http://127.0.0.1:1/"), null), Self);
+        new("c", 1, from, new NodeEndpoints(new Uri("http://127.0.0.1:1/"), null), Self);
 }

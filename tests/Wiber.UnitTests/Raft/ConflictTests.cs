@@ -75,7 +75,7 @@ public sealed class ConflictTests
     private static RaftCore Start(LogBuilder own)
     {
         var core = new RaftCore(
-            new RaftOptions
+            new RaftCoreOptions
             {
                 Group = LogBuilder.DefaultGroup,
                 Self = new NodeId("n1", 70),

@@ -246,7 +246,7 @@ public sealed class FlowControlTests
         Assert.Equal(9ul, leader.TailFirst.Value);
     }
 
-    private static RaftGroup Group(Func<RaftOptions, RaftOptions> change) => RaftGroup.Of(3, change).Elect(1);
+    private static RaftGroup Group(Func<RaftCoreOptions, RaftCoreOptions> change) => RaftGroup.Of(3, change).Elect(1);
 
     /// <summary>A leader whose memory holds two of its many entries, and a third member that has none of them.</summary>
     private static RaftGroup Behind()

@@ -7,9 +7,9 @@ namespace Wiber.UnitTests.Replica;
 public sealed class CommitLatencyTests
 {
     private readonly StoppedTime _time = new();
-    private readonly CommitLatency _latency;
+    private readonly CommitLatencyMeter _latency;
 
-    public CommitLatencyTests() => _latency = new CommitLatency(_time);
+    public CommitLatencyTests() => _latency = new CommitLatencyMeter(_time);
 
     [Fact]
     public void It_is_the_time_from_the_arrival_to_the_commit_of_each_entry()
@@ -36,18 +36,18 @@ public sealed class CommitLatencyTests
     {
         Append(1);
         Commit(1);
-        _time.NowMs += CommitLatency.WindowMs / 2;
+        _time.NowMs += CommitLatencyMeter.WindowMs / 2;
         Append(2);
         Commit(2);
         Assert.Equal(2, _latency.Recent!.Count);
-        _time.NowMs += CommitLatency.WindowMs / 2;
+        _time.NowMs += CommitLatencyMeter.WindowMs / 2;
         Assert.Equal(1, _latency.Recent!.Count);
 
         // The slice that the first one was in takes its turn again.
         Append(3);
         Commit(3);
         Assert.Equal(2, _latency.Recent!.Count);
-        _time.NowMs += CommitLatency.WindowMs;
+        _time.NowMs += CommitLatencyMeter.WindowMs;
         Assert.Null(_latency.Recent);
     }
 
@@ -63,13 +63,13 @@ public sealed class CommitLatencyTests
     [Fact]
     public void So_many_entries_wait_and_no_more()
     {
-        for (ulong index = 1; index <= CommitLatency.PendingMax + 5; index++)
+        for (ulong index = 1; index <= CommitLatencyMeter.PendingMax + 5; index++)
         {
             Append(index);
         }
 
         Commit(ulong.MaxValue);
-        Assert.Equal(CommitLatency.PendingMax, _latency.Recent!.Count);
+        Assert.Equal(CommitLatencyMeter.PendingMax, _latency.Recent!.Count);
     }
 
     private void Append(ulong index) => _latency.Appended(new LogIndex(index), _time.GetTimestamp());

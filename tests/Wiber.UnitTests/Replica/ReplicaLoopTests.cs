@@ -27,7 +27,7 @@ public sealed class ReplicaLoopTests : IAsyncLifetime
     public ReplicaLoopTests()
     {
         var self = new NodeId("n1");
-        var options = new RaftOptions
+        var options = new RaftCoreOptions
         {
             Group = 1,
             Self = self,

@@ -28,7 +28,7 @@ public sealed partial class ReplicaTests
 
     public ReplicaTests()
     {
-        var options = new RaftOptions
+        var options = new RaftCoreOptions
         {
             Group = 1,
             Self = Self,

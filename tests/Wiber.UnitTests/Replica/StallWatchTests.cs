@@ -14,13 +14,13 @@ public sealed class StallWatchTests : IAsyncLifetime
 
     private static readonly NodeId Leader = new("n1", 1);
 
-    private readonly StallWatch _watch;
+    private readonly ReplicaStallWatch _watch;
     private NodeId? _leader = Leader;
     private ulong _leaderCommit;
     private ulong _applied;
     private HealthVerdict _health;
 
-    public StallWatchTests() => _watch = new StallWatch(Status, () => new LogIndex(_applied), electionTimeoutMsMax: 600);
+    public StallWatchTests() => _watch = new ReplicaStallWatch(Status, () => new LogIndex(_applied), electionTimeoutMsMax: 600);
 
     public Task InitializeAsync() => Task.CompletedTask;
 

@@ -1,7 +1,7 @@
-using Wiber.Client;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Space;
+using Wiber.Protocol.Messages;
 using Wiber.UnitTests.Broker.Archiving;
 
 namespace Wiber.UnitTests.Storage;

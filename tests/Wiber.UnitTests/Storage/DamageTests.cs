@@ -1,5 +1,6 @@
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.Storage;
 using static Wiber.UnitTests.Storage.StoreFixture;
 
@@ -322,7 +323,7 @@ public sealed class DamageTests
 
         byte[] record = LogEntry.AllocateRecord(copy.Length);
         copy.CopyTo(record.AsSpan(LogRecordHeader.Bytes));
-        var proposal = new Proposal(EntryKind.Messages, record, copy.Length, Wiber.Client.Crc32C.Compute(copy));
+        var proposal = new Proposal(EntryKind.Messages, record, copy.Length, Crc32C.Compute(copy));
         LogEntry entry = LogEntry.Seal(
             proposal, new LogIndex(21), new Term(1), LogBuilder.DefaultGroup, _log[20].Header.Checksum);
         using (LogStore store = LogStore.Open(disk, OneSegment))

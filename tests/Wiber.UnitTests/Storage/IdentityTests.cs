@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.Text;
-using Wiber.Client;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.Storage;
 using static Wiber.UnitTests.Storage.StoreFixture;
 

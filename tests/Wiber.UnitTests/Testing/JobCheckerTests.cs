@@ -72,7 +72,7 @@ public sealed class JobCheckerTests
     [Fact]
     public void A_crash_does_not_excuse_the_repeat_of_a_job_that_finished_long_before()
     {
-        JobAttempt[] attempts = Parse("c 1 10 20 ok;a 1 7000000 7000010 ok");
+        RecordedAttempt[] attempts = Parse("c 1 10 20 ok;a 1 7000000 7000010 ok");
         var history = new JobHistory([new(1, null, 0, 8_000_000)], attempts, [new("c", 6_000_000, true)], [], 2, IsQueue: true);
 
         AssertFinding(history, JobViolation.Repeated, 1);
@@ -81,7 +81,7 @@ public sealed class JobCheckerTests
     [Fact]
     public void A_malformed_record_is_rejected() => Assert.Throws<FormatException>(() => Parse("a 1 10 20"));
 
-    private static JobAttempt[] Parse(string records) => JobAttempt.Parse(records.Split(';'));
+    private static RecordedAttempt[] Parse(string records) => RecordedAttempt.Parse(records.Split(';'));
 
     private static void AssertFinding(JobHistory history, JobViolation violation, int job)
     {

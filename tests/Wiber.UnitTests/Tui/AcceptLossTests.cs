@@ -1,5 +1,7 @@
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Processes;
 using Wiber.Testing;
 using Wiber.Tui.CommandLine;
 

@@ -1,4 +1,4 @@
-using Wiber.Client.Measuring;
+using Wiber.Platform.Measuring;
 using Wiber.Tui.Bench;
 using Wiber.Tui.Formatting;
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Tui.CommandLine;
 
 namespace Wiber.UnitTests.Tui;

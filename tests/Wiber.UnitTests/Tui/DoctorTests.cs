@@ -2,9 +2,12 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Node.Api;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 using Wiber.Tui.CommandLine;
 using Wiber.UnitTests.Client.Processes;
 

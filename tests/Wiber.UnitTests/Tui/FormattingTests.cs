@@ -2,7 +2,8 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Text;
 using Wiber.Tui.Formatting;
 
 namespace Wiber.UnitTests.Tui;

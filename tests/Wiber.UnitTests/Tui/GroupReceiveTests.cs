@@ -1,5 +1,6 @@
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
 using Wiber.UnitTests.Client.Consuming;

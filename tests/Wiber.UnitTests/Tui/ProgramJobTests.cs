@@ -1,8 +1,9 @@
 using System.Diagnostics;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Api.Groups;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;

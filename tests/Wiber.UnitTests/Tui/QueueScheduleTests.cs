@@ -2,7 +2,6 @@ using System.Text.Json;
 using Wiber.Client;
 using Wiber.Tui.CommandLine;
 using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Tui;
 
@@ -23,6 +22,6 @@ public sealed class QueueScheduleTests(SingleNode node) : IClassFixture<SingleNo
             ["schedule", "create", name, "0 2 * * *", name, "start", .. options.Split(' '), "--config", node.Http.BaseAddress!.ToString()]);
 
         Assert.Equal((ExitCode.Done, ""), (run.ExitCode, run.Error));
-        Assert.Equal(skips, (await client.GetScheduleAsync(name)).SkipIfUnfinished);
+        Assert.Equal(skips, (await client.GetSchedulesAsync()).Single(each => each.Name == name).SkipIfUnfinished);
     }
 }

@@ -1,7 +1,9 @@
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Diagnostics;
+using Wiber.Protocol.Api;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Workers;
 using Wiber.UnitTests.Tui.Monitor;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
+using Wiber.Admin.Processes;
 using Wiber.Client.Lifecycle;
-using Wiber.Client.Processes;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Workers;
 

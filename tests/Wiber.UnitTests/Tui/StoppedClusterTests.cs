@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
 
 namespace Wiber.UnitTests.Tui;
 

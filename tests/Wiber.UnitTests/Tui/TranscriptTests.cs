@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
 using Wiber.Client.Api.Groups;
+using Wiber.Client.Consuming.Queues;
+using Wiber.Protocol.Api.Groups;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Verbs;
 using Wiber.UnitTests.Tui.Monitor;

@@ -1,5 +1,5 @@
 using Wiber.Client;
-using Wiber.Client.Api.Groups;
+using Wiber.Protocol.Api.Groups;
 using Wiber.Tui.CommandLine;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Runtime.Versioning;
-using Wiber.Client;
+using Wiber.Platform;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
 using Wiber.Tui.Verbs;

@@ -1,5 +1,5 @@
+using Wiber.Admin.Security;
 using Wiber.Client.Configuration;
-using Wiber.Client.Security;
 
 namespace Wiber.Testing;
 

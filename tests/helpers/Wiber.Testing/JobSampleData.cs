@@ -2,6 +2,7 @@ using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Protocol.Api;
 
 namespace Wiber.Testing;
 

@@ -1,9 +1,12 @@
 using System.Net.Http.Headers;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
-using Wiber.Client.Security;
+using Wiber.Protocol.Processes;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Testing;
 

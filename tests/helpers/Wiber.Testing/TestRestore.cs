@@ -1,5 +1,7 @@
+using Wiber.Admin.Backups;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
+using Wiber.Platform.Backups;
 
 namespace Wiber.Testing;
 

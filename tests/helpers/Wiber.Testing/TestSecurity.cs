@@ -1,5 +1,7 @@
+using Wiber.Admin.Security;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
+using Wiber.Platform.Security;
 
 namespace Wiber.Testing;
 

@@ -2,12 +2,12 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
 using System.Text.Json;
-using Wiber.Client.Measuring;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Json;
 using Wiber.Node.Broker.Reading;
+using Wiber.Platform.Measuring;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Node.Api.Compatibility.Chat;
 
@@ -72,7 +72,7 @@ internal abstract record ChatRequest
 
         if (value.ValueKind == JsonValueKind.String)
         {
-            return Instant.TryParse(value.GetString(), out DateTimeOffset time) ? time : null;
+            return InstantText.TryParse(value.GetString(), out DateTimeOffset time) ? time : null;
         }
 
         bool isInRange = value.ValueKind == JsonValueKind.Number

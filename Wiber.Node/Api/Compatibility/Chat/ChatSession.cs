@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;

@@ -2,10 +2,9 @@ using System.Buffers;
 using System.Globalization;
 using System.IO.Pipelines;
 using System.Text;
-using Wiber.Client.Api;
-using Wiber.Client.Measuring;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.Node.Api.Compatibility.Lines;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Connections;

@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Unicode;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Problems;

@@ -12,6 +12,7 @@ using Wiber.Node.Api.Reading;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Compatibility.Seeds;
 
@@ -37,10 +38,10 @@ internal sealed class SeedsReadEndpoint(MessageBroker broker, NodeLimits limits,
         using RequestBody body = await RequestBody.ReadAsync(
             context.Request, limits.RequestBytes, context.RequestAborted, SinceBytesMax);
         long since = SeedMessageReader.ReadSince(body.Memory);
-        await WriteAsync(context, await ReadAsync(context, MessageFilter.None, ApiLimits.MessagesMax, since), static _ => { });
+        await WriteAsync(context, await ReadAsync(context, ReadFilter.None, ApiLimits.MessagesMax, since), static _ => { });
     }
 
-    private async Task<TopicReadResult> ReadAsync(HttpContext context, MessageFilter filter, int messagesMax, long after)
+    private async Task<TopicReadResult> ReadAsync(HttpContext context, ReadFilter filter, int messagesMax, long after)
     {
         try
         {
@@ -91,7 +92,7 @@ internal sealed class SeedsReadEndpoint(MessageBroker broker, NodeLimits limits,
 /// <param name="Limit">At most so many messages, 1 to <see cref="ApiLimits.MessagesMax"/>.</param>
 /// <param name="After">Only messages with a higher number, if it is given.</param>
 /// <param name="Filter">Which messages.</param>
-internal sealed record SeedsQuery(int Limit, long? After, MessageFilter Filter)
+internal sealed record SeedsQuery(int Limit, long? After, ReadFilter Filter)
 {
     private const int LimitDefault = 50;
 
@@ -108,7 +109,7 @@ internal sealed record SeedsQuery(int Limit, long? After, MessageFilter Filter)
         return new SeedsQuery(
             (int)BigInteger.Min(limit, ApiLimits.MessagesMax),
             after is { } given ? (long)BigInteger.Clamp(given, long.MinValue, long.MaxValue) : null,
-            new MessageFilter { Sender = Text(query, "sender"), Recipient = Text(query, "recipient") });
+            new ReadFilter { Sender = Text(query, "sender"), Recipient = Text(query, "recipient") });
     }
 
     /// <summary>A whole number of any length.</summary>

@@ -65,7 +65,7 @@ internal sealed class SeedsStatusEndpoint(
     /// <summary>The number of the last message that is stored for good; 0 if there is none.</summary>
     private long FindCommitted()
     {
-        TopicDescription? topic = broker.FindTopic(SeedsTopic.Name);
+        TopicMetadata? topic = broker.FindTopic(SeedsTopic.Name);
         return topic?.Partitions[SeedsTopic.Partition].EndOffset ?? 0;
     }
 
@@ -119,7 +119,7 @@ internal sealed class SeedsOrderingEndpoint(OrderedReads ordered)
 
     public Task HandleForceAsync(HttpContext context)
     {
-        IReadOnlyList<HeldMessage> forced = ordered.Force(topic: null);
+        IReadOnlyList<BufferedMessage> forced = ordered.Force(topic: null);
         SeedsForcedMessage[] listed = [.. forced.Take(ListedMax).Select(held => SeedMessageWriter.ToForced(held.Message))];
         var document = new SeedsForced("ok", "All buffered messages forced for delivery", forced.Count, listed);
         return JsonAnswer.WriteAsync(context.Response, document, SeedsJsonContext.Default.SeedsForced);
@@ -134,7 +134,7 @@ internal sealed class SeedsOrderingEndpoint(OrderedReads ordered)
         status.Held == 0 ? 0 : SeedsTopic.Seconds(status.AgeSumUs) / status.Held;
 
     /// <summary>Describes all buffers of the node as one.</summary>
-    public static SeedsBuffer ToBuffer(ReorderStatus status, IReadOnlyList<HeldMessage> sample) => new(
+    public static SeedsBuffer ToBuffer(ReorderStatus status, IReadOnlyList<BufferedMessage> sample) => new(
         BufferSize: status.Held,
         MaxBufferSize: status.Readers == 0 ? ReorderLimits.CountDefault : status.HeldMax,
         BufferUtilization: status.Utilization,

@@ -29,7 +29,7 @@ internal static class SeedsTimeDocument
             PeerOffsets: ByUrl(peer => peer.OffsetUs),
             PeerDelays: ByUrl(peer => peer.DelayUs));
 
-        Dictionary<string, double> ByUrl(Func<Client.Api.PeerClock, long?> value)
+        Dictionary<string, double> ByUrl(Func<PeerClock, long?> value)
         {
             var seconds = new Dictionary<string, double>();
             foreach (Member member in membership.Members)

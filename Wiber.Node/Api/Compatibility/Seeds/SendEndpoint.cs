@@ -65,7 +65,7 @@ internal sealed class SendEndpoint(
 
     private async Task<WriteResult> StoreAsync(Caller caller, SeedMessage message, string id)
     {
-        TopicDescription topic = await topics.FindAsync(SeedsTopic.Name, caller, partitions: 1);
+        TopicMetadata topic = await topics.FindAsync(SeedsTopic.Name, caller, partitions: 1);
         var content = new MessageContent
         {
             Id = id,

@@ -1,5 +1,4 @@
 using System.Text;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Publishing;
@@ -12,8 +11,7 @@ using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
-using GroupDescription = Wiber.Client.Api.Groups.GroupDescription;
-using TopicDescription = Wiber.Node.Broker.Model.TopicDescription;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Jobs.Delayed;
 
@@ -44,7 +42,7 @@ internal sealed class DelayedMessages(
     /// Moves the pending messages that have the ids of new jobs into their topic. The new jobs are then duplicates, and replace no job
     /// that the queue already lists.
     /// </summary>
-    public async Task AdoptOriginalsAsync(Caller caller, TopicDescription topic, RoutedBatch jobs, CancellationToken aborted)
+    public async Task AdoptOriginalsAsync(Caller caller, TopicMetadata topic, RoutedBatch jobs, CancellationToken aborted)
     {
         // A new leader may not have applied the messages yet.
         await gate.ConfirmTermAsync(aborted);
@@ -69,7 +67,7 @@ internal sealed class DelayedMessages(
     /// Stores a pending message in its topic as a delayed job. Returns false if the topic rejects it, or another message has its
     /// id.
     /// </summary>
-    public async Task<bool> TryStoreAsJobAsync(StoredMessage pending, string id, TopicDescription topic, HttpRequest? request)
+    public async Task<bool> TryStoreAsJobAsync(StoredMessage pending, string id, TopicMetadata topic, HttpRequest? request)
     {
         MessageHeader[] headers = pending.Open().Headers.ToArray();
         PlannedDelivery planned = PlannedDelivery.Find(headers, out int senderHeaders)!;

@@ -1,8 +1,9 @@
-using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Peers;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Kafka.Acls;
 

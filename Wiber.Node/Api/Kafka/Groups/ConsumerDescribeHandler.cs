@@ -1,10 +1,9 @@
-using Wiber.Client.Security;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
-using Response = Wiber.Node.Api.Kafka.Protocol.ConsumerGroupDescribeResponse;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Kafka.Groups;
 
@@ -18,12 +17,12 @@ internal sealed class ConsumerDescribeHandler(ConsumerGroups groups, GroupCoordi
     /// <summary>Kafka's name for the state of a KIP-848 group.</summary>
     public static string StateOf(GroupPhase phase) => phase == GroupPhase.Rebalancing ? "Reconciling" : phase.ToString();
 
-    public async ValueTask<Response> HandleAsync(ConsumerGroupDescribeRequest request, KafkaCall call)
+    public async ValueTask<ConsumerGroupDescribeResponse> HandleAsync(ConsumerGroupDescribeRequest request, KafkaCall call)
     {
         KafkaError error = await coordinator.EnterAsync(call.Ended);
-        return new Response { Groups = [.. request.GroupIds.Select(Find)] };
+        return new ConsumerGroupDescribeResponse { Groups = [.. request.GroupIds.Select(Find)] };
 
-        Response.DescribedGroup Find(string name) =>
+        ConsumerGroupDescribeResponse.DescribedGroup Find(string name) =>
             !call.May(ClientAction.DescribeGroup, name) ? Fail(name, KafkaError.GroupAuthorizationFailed)
             : error != KafkaError.None ? Fail(name, error)
             : groups.FindClassic(name) is { UsesConsumerProtocol: true } && groups.DescribeGroup(name) is { } group
@@ -31,10 +30,10 @@ internal sealed class ConsumerDescribeHandler(ConsumerGroups groups, GroupCoordi
             : Fail(name, KafkaError.GroupIdNotFound);
     }
 
-    private static Response.DescribedGroup Fail(string name, KafkaError error) =>
+    private static ConsumerGroupDescribeResponse.DescribedGroup Fail(string name, KafkaError error) =>
         new() { GroupId = name, ErrorCode = (short)error };
 
-    private static Response.DescribedGroup Describe(GroupDescription group, bool includesOperations, KafkaCall call)
+    private static ConsumerGroupDescribeResponse.DescribedGroup Describe(GroupMetadata group, bool includesOperations, KafkaCall call)
     {
         GroupMember[] members = [.. group.Members.Select(each => each.Member).Where(member => member.Kafka is not null)];
         ILookup<string?, GroupPartitionDescription> byOwner = group.Partitions.ToLookup(each => each.Ownership?.Owner);
@@ -42,7 +41,7 @@ internal sealed class ConsumerDescribeHandler(ConsumerGroups groups, GroupCoordi
         call.Memory.ReserveResponse(
             1 + members.Length + group.Partitions.Count,
             members.Sum(member => member.Kafka!.Encode().LongLength + (2L * member.Topics.Sum(topic => topic.Length))));
-        return new Response.DescribedGroup
+        return new ConsumerGroupDescribeResponse.DescribedGroup
         {
             GroupId = group.Name,
             GroupState = StateOf(group.Phase),
@@ -51,15 +50,15 @@ internal sealed class ConsumerDescribeHandler(ConsumerGroups groups, GroupCoordi
             AssignorName = RangeAssignor.IsPreferred(members) ? RangeAssignor.Name : KafkaProfile.UniformAssignor,
             Members = [.. members.Select(member => Describe(member, byOwner[member.Name], byTarget[member.Name]))],
             AuthorizedOperations =
-                includesOperations ? call.OperationsOn(ResourceKind.Group, group.Name, GroupsAnswer.AllOperations) : int.MinValue,
+                includesOperations ? call.OperationsOn(ResourceKind.Group, group.Name, GroupsHandler.AllOperations) : int.MinValue,
         };
     }
 
-    private static Response.Member Describe(
+    private static ConsumerGroupDescribeResponse.Member Describe(
         GroupMember member, IEnumerable<GroupPartitionDescription> owned, IEnumerable<GroupPartitionDescription> target)
     {
         KafkaProfile profile = member.Kafka!.Profile;
-        return new Response.Member
+        return new ConsumerGroupDescribeResponse.Member
         {
             MemberId = profile.Id,
             InstanceId = NullIfEmpty(profile.InstanceId),
@@ -77,11 +76,11 @@ internal sealed class ConsumerDescribeHandler(ConsumerGroups groups, GroupCoordi
         };
     }
 
-    private static Response.Assignment ToAssignment(IEnumerable<GroupPartitionDescription> partitions) => new()
+    private static ConsumerGroupDescribeResponse.Assignment ToAssignment(IEnumerable<GroupPartitionDescription> partitions) => new()
     {
         TopicPartitions =
         [
-            .. partitions.GroupBy(each => each.Partition.Topic).Select(topic => new Response.TopicPartitions
+            .. partitions.GroupBy(each => each.Partition.Topic).Select(topic => new ConsumerGroupDescribeResponse.TopicPartitions
             {
                 TopicId = KafkaCluster.TopicId(topic.Key),
                 TopicName = topic.First().Topic,

@@ -68,7 +68,7 @@ internal sealed class ConsumerHeartbeatHandler(
             // librdkafka would retry a policy violation silently.
             KafkaError error = exception.Problem.Code == WiberErrorCodes.QuotaExceeded
                 ? KafkaError.GroupMaxSizeReached
-                : GroupErrors.Of(exception.Problem);
+                : KafkaGroupErrors.Of(exception.Problem);
             return Fail(
                 call, error == KafkaError.RequestTimedOut ? KafkaError.CoordinatorNotAvailable : error, exception.Problem.Detail);
         }

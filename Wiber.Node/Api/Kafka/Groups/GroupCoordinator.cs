@@ -138,14 +138,14 @@ internal sealed class GroupCoordinator(
     }
 
     /// <summary>The groups in their first rebalance, which the log does not have yet.</summary>
-    public IEnumerable<GroupSummary> ListForming()
+    public IEnumerable<GroupListing> ListForming()
     {
         foreach ((string name, RunningGroup group) in _running)
         {
             if (group.IsWaiting && !broker.Groups.HasGroup(name)
                 && group.TryAsk((rules, _) => rules.Describe(), NowMs, out var forming))
             {
-                yield return new GroupSummary(
+                yield return new GroupListing(
                     name, GroupPhase.Rebalancing, 0, forming.Members.Count, 0) { ProtocolType = forming.ProtocolType };
             }
         }

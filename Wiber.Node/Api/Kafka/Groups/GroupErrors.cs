@@ -5,7 +5,7 @@ using Wiber.Node.Broker.Groups.State;
 namespace Wiber.Node.Api.Kafka.Groups;
 
 /// <summary>What Kafka clients are told of what went wrong with a group.</summary>
-internal static class GroupErrors
+internal static class KafkaGroupErrors
 {
     /// <param name="status">What became of a command, or of a partition in it.</param>
     /// <param name="active">What it means to who asked that the group has members.</param>

@@ -12,7 +12,7 @@ using Wiber.Node.Storage.Archive;
 namespace Wiber.Node.Api.Kafka.Groups;
 
 /// <summary>Answers where groups go on, and sets it: OffsetCommit, OffsetFetch and OffsetDelete. For groups of both kinds.</summary>
-internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator coordinator, LogProposer proposer)
+internal sealed class GroupOffsetsHandler(MessageBroker broker, GroupCoordinator coordinator, LogProposer proposer)
 {
     /// <summary>Before this version an answer to OffsetFetch has errors only with its partitions.</summary>
     private const short GroupErrorVersion = 2;
@@ -252,14 +252,14 @@ internal sealed class GroupOffsetsAnswer(MessageBroker broker, GroupCoordinator 
             GroupOutcome outcome = (await proposer.ProposeAsync(command, call.Access.Caller)).Group!;
             foreach (RefusedPartition refused in outcome.Refused)
             {
-                errors[refused.Partition] = GroupErrors.Of(refused.Status, KafkaError.GroupSubscribedToTopic);
+                errors[refused.Partition] = KafkaGroupErrors.Of(refused.Status, KafkaError.GroupSubscribedToTopic);
             }
 
-            return outcome.Refused.Count > 0 ? KafkaError.None : GroupErrors.Of(outcome.Status, KafkaError.UnknownMemberId);
+            return outcome.Refused.Count > 0 ? KafkaError.None : KafkaGroupErrors.Of(outcome.Status, KafkaError.UnknownMemberId);
         }
         catch (ProblemException exception)
         {
-            return GroupErrors.Of(exception.Problem);
+            return KafkaGroupErrors.Of(exception.Problem);
         }
     }
 

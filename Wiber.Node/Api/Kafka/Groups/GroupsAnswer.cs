@@ -1,5 +1,4 @@
 using Wiber.Client.Configuration;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
@@ -8,6 +7,7 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Node.Api.Kafka.Groups;
 
@@ -19,7 +19,7 @@ namespace Wiber.Node.Api.Kafka.Groups;
 /// <param name="coordinator">Knows what Kafka clients are at.</param>
 /// <param name="proposer">Brings changes into the log.</param>
 /// <param name="findCoordinator">Returns the coordinator of all groups, or null if there is none.</param>
-internal sealed class GroupsAnswer(
+internal sealed class GroupsHandler(
     ConsumerGroups groups,
     GroupCoordinator coordinator,
     LogProposer proposer,
@@ -160,7 +160,7 @@ internal sealed class GroupsAnswer(
         filter.Count == 0 || filter.Contains(value, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>A group of Wiber's consumers as one of Kafka's, with the assignments in their form.</summary>
-    private static DescribeGroupsResponse.DescribedGroup Describe(GroupDescription group)
+    private static DescribeGroupsResponse.DescribedGroup Describe(GroupMetadata group)
     {
         ILookup<string, (string, int)> partitions = group.Partitions
             .Where(each => each.Ownership is not null)
@@ -214,11 +214,11 @@ internal sealed class GroupsAnswer(
         try
         {
             GroupOutcome outcome = (await proposer.ProposeAsync(new DeleteGroup(group), call.Access.Caller)).Group!;
-            return GroupErrors.Of(outcome.Status, KafkaError.NonEmptyGroup);
+            return KafkaGroupErrors.Of(outcome.Status, KafkaError.NonEmptyGroup);
         }
         catch (ProblemException exception)
         {
-            return GroupErrors.Of(exception.Problem);
+            return KafkaGroupErrors.Of(exception.Problem);
         }
     }
 }

@@ -7,7 +7,7 @@ namespace Wiber.Node.Api.Kafka.Groups;
 /// <summary>
 /// Answers members of groups: JoinGroup, SyncGroup, Heartbeat and LeaveGroup. A join may wait for minutes, for the others.
 /// </summary>
-internal sealed class MembershipAnswer(GroupCoordinator coordinator, LimitOptions limits)
+internal sealed class MembershipHandler(GroupCoordinator coordinator, LimitOptions limits)
 {
     private const int InstanceIdBytesMax = 249;
     private const int ProtocolNameBytesMax = 249;

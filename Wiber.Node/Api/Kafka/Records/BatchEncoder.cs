@@ -4,6 +4,7 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Kafka.Records;
 
@@ -25,7 +26,7 @@ internal static class BatchEncoder
     /// <param name="batch">The records.</param>
     /// <param name="nowMs">The leader's time, for the topic's timestamp limits.</param>
     /// <exception cref="KafkaException">A record is invalid.</exception>
-    public static List<EncodedBatch> Encode(TopicDescription topic, int partition, RecordNumbers? numbers, RecordBatch batch, long nowMs)
+    public static List<EncodedBatch> Encode(TopicMetadata topic, int partition, RecordNumbers? numbers, RecordBatch batch, long nowMs)
     {
         (long Min, long Max) allowedMs = FindAllowedTimes(topic.Config.Kafka, nowMs);
         var encoded = new List<EncodedBatch>(1);

@@ -1,8 +1,7 @@
 using System.Buffers.Binary;
-using Wiber.Client;
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records.Codecs;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Kafka.Records;
 

@@ -1,8 +1,8 @@
 using System.Text;
-using Wiber.Client.Kafka;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Kafka.Records;
 
@@ -136,8 +136,8 @@ internal readonly record struct RecordSelection(
     long FromOffset, int BytesMax, bool IsFirst, int LeaderEpoch, bool HasLogTimestamps)
 {
     /// <summary>A message that fails it becomes an empty record, so that the consumer still advances. Null shows all.</summary>
-    public MessageFilter.Condition? IsVisible { get; init; }
+    public ReadFilter.Condition? IsVisible { get; init; }
 
     /// <summary>Selects the dead letters that were sent back to another group.</summary>
-    public MessageFilter.Condition? IsHidden { get; init; }
+    public ReadFilter.Condition? IsHidden { get; init; }
 }

@@ -1,9 +1,9 @@
 using System.Text;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Api.Tokens;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Api.Kafka.Sasl;
 

@@ -1,11 +1,10 @@
-using Wiber.Client.Api;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Tokens;
-using AlterResult = Wiber.Node.Api.Kafka.Protocol.AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult;
-using DescribeResult = Wiber.Node.Api.Kafka.Protocol.DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult;
-using Upsertion = Wiber.Node.Api.Kafka.Protocol.AlterUserScramCredentialsRequest.ScramCredentialUpsertion;
+using Wiber.Platform.Security;
+using static Wiber.Node.Api.Kafka.Protocol.AlterUserScramCredentialsRequest;
+using static Wiber.Node.Api.Kafka.Protocol.AlterUserScramCredentialsResponse;
+using static Wiber.Node.Api.Kafka.Protocol.DescribeUserScramCredentialsResponse;
 
 namespace Wiber.Node.Api.Kafka.Sasl;
 
@@ -22,13 +21,13 @@ internal sealed class ScramCredentialsHandler(TokenChanges tokens, bool hasToken
         router.Add<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse>((0, 0), ClientAction.ManageCluster, AlterAsync);
     }
 
-    private static DescribeResult Describe(string user, int count, ILookup<string, ScramCredential> credentials, KafkaCall call)
+    private static DescribeUserScramCredentialsResult Describe(string user, int count, ILookup<string, ScramCredential> credentials, KafkaCall call)
     {
         call.Memory.ReserveResponse(1, user.Length);
         (KafkaError error, string? message) = count > 1 ? (KafkaError.DuplicateResource, "the request specifies the user twice")
             : !credentials[user].Any() ? (KafkaError.ResourceNotFound, "the user has no SCRAM credential")
             : (KafkaError.None, null);
-        return new DescribeResult
+        return new DescribeUserScramCredentialsResult
         {
             User = user,
             ErrorCode = (short)error,
@@ -48,7 +47,7 @@ internal sealed class ScramCredentialsHandler(TokenChanges tokens, bool hasToken
         ? (ScramMechanism)number
         : throw new KafkaException(KafkaError.UnsupportedSaslMechanism, $"unknown SCRAM mechanism {number}");
 
-    private static ScramCredential CredentialOf(Upsertion upsertion)
+    private static ScramCredential CredentialOf(ScramCredentialUpsertion upsertion)
     {
         try
         {
@@ -61,7 +60,7 @@ internal sealed class ScramCredentialsHandler(TokenChanges tokens, bool hasToken
         }
     }
 
-    private static KafkaException Translate(Problems.Problem problem) => new(
+    private static KafkaException Translate(Problem problem) => new(
         problem.Code switch
         {
             WiberErrorCodes.TokensDisabled => KafkaError.SecurityDisabled,
@@ -105,7 +104,7 @@ internal sealed class ScramCredentialsHandler(TokenChanges tokens, bool hasToken
             {
                 Results =
                 [
-                    .. names.Select(name => new DescribeResult
+                    .. names.Select(name => new DescribeUserScramCredentialsResult
                     {
                         User = name, ErrorCode = (short)error.Error, ErrorMessage = call.ErrorMessage(error.Message),
                     }),
@@ -118,9 +117,9 @@ internal sealed class ScramCredentialsHandler(TokenChanges tokens, bool hasToken
         AlterUserScramCredentialsRequest request, KafkaCall call)
     {
         ILookup<string, sbyte> deletions = request.Deletions.ToLookup(each => each.Name, each => each.Mechanism);
-        ILookup<string, Upsertion> upsertions = request.Upsertions.ToLookup(each => each.Name);
+        ILookup<string, ScramCredentialUpsertion> upsertions = request.Upsertions.ToLookup(each => each.Name);
         string[] users = [.. deletions.Select(each => each.Key).Union(upsertions.Select(each => each.Key))];
-        var results = new List<AlterResult>();
+        var results = new List<AlterUserScramCredentialsResult>();
         foreach (string user in users)
         {
             call.Memory.ReserveResponse(1, user.Length);
@@ -134,12 +133,12 @@ internal sealed class ScramCredentialsHandler(TokenChanges tokens, bool hasToken
 
                 await AlterAsync(
                     user, [.. deletions[user].Select(MechanismOf)], [.. upsertions[user].Select(CredentialOf)], call);
-                results.Add(new AlterResult { User = user, ErrorMessage = null });
+                results.Add(new AlterUserScramCredentialsResult { User = user, ErrorMessage = null });
             }
             catch (Exception exception) when (exception is KafkaException or ProblemException)
             {
                 KafkaException error = exception as KafkaException ?? Translate(((ProblemException)exception).Problem);
-                results.Add(new AlterResult
+                results.Add(new AlterUserScramCredentialsResult
                 {
                     User = user, ErrorCode = (short)error.Error, ErrorMessage = call.ErrorMessage(error.Message),
                 });

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
-using Wiber.Client.Security;
 using Wiber.Node.Api.Tokens;
+using Wiber.Platform.Security;
 
 namespace Wiber.Node.Api.Kafka.Sasl;
 

@@ -18,7 +18,7 @@ namespace Wiber.Node.Api.Kafka.Transactions;
 /// </summary>
 internal sealed class TransactionHandler(
     ClusterConfig clusterConfig, MessageBroker broker, LogProposer proposer, GroupCoordinator coordinator,
-    GroupOffsetsAnswer offsets)
+    GroupOffsetsHandler offsets)
 {
     /// <summary>The first version of EndTxn and TxnOffsetCommit that belongs to the second protocol (KIP-890).</summary>
     private const short SecondProtocolVersion = 5;
@@ -57,7 +57,7 @@ internal sealed class TransactionHandler(
         foreach (AddPartitionsToTxnRequest.AddPartitionsToTxnTopic topic in error == KafkaError.None ? request.V3AndBelowTopics : [])
         {
             KafkaError denied = call.Admit(ClientAction.Publish, topic.Name);
-            Broker.Model.TopicDescription? known = broker.FindTopic(topic.Name);
+            TopicMetadata? known = broker.FindTopic(topic.Name);
             foreach (int partition in topic.Partitions)
             {
                 if (denied == KafkaError.None && (uint)partition < (uint)(known?.Partitions.Count ?? 0))
@@ -199,7 +199,7 @@ internal sealed class TransactionHandler(
         TransactionStatus.UnknownProducer => KafkaError.InvalidProducerIdMapping,
         TransactionStatus.Fenced => knowsFenced ? KafkaError.ProducerFenced : KafkaError.InvalidProducerEpoch,
         TransactionStatus.InvalidState => KafkaError.InvalidTxnState,
-        TransactionStatus.GroupRejected => GroupErrors.Of(outcome.GroupProblem, KafkaError.UnknownMemberId),
+        TransactionStatus.GroupRejected => KafkaGroupErrors.Of(outcome.GroupProblem, KafkaError.UnknownMemberId),
         _ => KafkaError.PolicyViolation,
     };
 
@@ -240,7 +240,7 @@ internal sealed class TransactionHandler(
         }
         catch (ProblemException exception)
         {
-            return Fail(GroupErrors.Of(exception.Problem));
+            return Fail(KafkaGroupErrors.Of(exception.Problem));
         }
     }
 

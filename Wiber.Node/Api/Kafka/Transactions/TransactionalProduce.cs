@@ -1,8 +1,8 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Transactions;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Api.Kafka.Transactions;
 

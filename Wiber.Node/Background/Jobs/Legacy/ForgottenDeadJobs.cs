@@ -1,14 +1,12 @@
 using System.Globalization;
-using Wiber.Client.Api;
-using Wiber.Client.Kafka;
 using Wiber.Client.Messages;
-using Wiber.Client.Mirroring;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Node.Background.Jobs.Legacy;
 

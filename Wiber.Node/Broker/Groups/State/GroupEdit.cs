@@ -402,7 +402,7 @@ internal struct GroupDigest
 {
     public ulong Value { get; private set; }
 
-    public void Add(long value) => Value = LogHash.Mix(Value, unchecked((ulong)value));
+    public void Add(long value) => Value = RollingHash.Mix(Value, unchecked((ulong)value));
 
     public void Add(TopicPartition partition) => Add(((long)partition.Topic << 32) | (uint)partition.Partition);
 

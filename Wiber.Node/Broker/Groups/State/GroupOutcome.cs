@@ -57,7 +57,7 @@ internal sealed record GroupOutcome(GroupStatus Status, string Group)
 }
 
 /// <summary>
-/// What became of a group's command, or of one partition in it. The numbers go into <see cref="LogHash"/>: never change one.
+/// What became of a group's command, or of one partition in it. The numbers go into <see cref="RollingHash"/>: never change one.
 /// </summary>
 internal enum GroupStatus
 {

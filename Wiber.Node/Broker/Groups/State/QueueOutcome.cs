@@ -6,7 +6,7 @@ namespace Wiber.Node.Broker.Groups.State;
 /// <summary>The outcome of <see cref="Commands.ExchangeJobs"/>.</summary>
 /// <param name="Jobs">The leased jobs, all of one topic, in log order.</param>
 /// <param name="Lease">The entry that leased them, or the command's <c>ExchangeJobs.After</c> if there are none.</param>
-internal sealed record QueueOutcome(IReadOnlyList<LeasedJob> Jobs, LogIndex Lease)
+internal sealed record QueueOutcome(IReadOnlyList<LeaseItem> Jobs, LogIndex Lease)
 {
     /// <summary>Whether the only job is a suspect.</summary>
     public bool IsAlone { get; init; }
@@ -26,7 +26,7 @@ internal sealed record QueueOutcome(IReadOnlyList<LeasedJob> Jobs, LogIndex Leas
 /// <param name="Id">The job.</param>
 /// <param name="Attempts">The number of attempts that have failed.</param>
 /// <param name="Error">The reason for the last failure; null or empty if it is not known.</param>
-internal readonly record struct LeasedJob(JobId Id, int Attempts, string? Error)
+internal readonly record struct LeaseItem(JobId Id, int Attempts, string? Error)
 {
     /// <inheritdoc cref="JobNote.MustRun"/>
     public bool MustRun { get; init; }

@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Jobs.Transitions;

@@ -1,4 +1,3 @@
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateStore;
 

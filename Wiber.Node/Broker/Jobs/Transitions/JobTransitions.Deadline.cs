@@ -1,8 +1,8 @@
-using Wiber.Client.Text;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Text;
 
 namespace Wiber.Node.Broker.Jobs.Transitions;
 

@@ -1,4 +1,3 @@
-using Wiber.Client.Api.Groups;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;

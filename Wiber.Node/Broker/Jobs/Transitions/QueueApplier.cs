@@ -83,7 +83,7 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
         return new QueueOutcome(
             [
                 .. leased.OrderBy(job => job.State.Sequence)
-                    .Select(job => new LeasedJob(job.Id, job.State.Attempts, job.State.Note?.Error)
+                    .Select(job => new LeaseItem(job.Id, job.State.Attempts, job.State.Note?.Error)
                     {
                         MustRun = job.State.Details.MustRun,
                         IsFinal = job.State.Details.IsFinal,
@@ -283,5 +283,5 @@ internal sealed class QueueApplier(GroupStep step, GroupEdit edit, JobLedger led
     }
 
     /// <summary>A pseudorandom number below a limit that is the same on every node.</summary>
-    private int Draw(long salt, int limit) => (int)(LogHash.Mix(step.At.Value, unchecked((ulong)salt)) % (ulong)limit);
+    private int Draw(long salt, int limit) => (int)(RollingHash.Mix(step.At.Value, unchecked((ulong)salt)) % (ulong)limit);
 }

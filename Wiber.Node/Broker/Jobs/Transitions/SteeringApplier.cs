@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs.Legacy;

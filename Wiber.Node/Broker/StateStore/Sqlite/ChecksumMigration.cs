@@ -1,8 +1,8 @@
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
-using Wiber.Client.Files;
 using Wiber.Node.Broker.StateStore.Checksums;
 using Wiber.Node.Storage.Space;
+using Wiber.Platform.Files;
 
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 

@@ -1,12 +1,13 @@
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
-using Wiber.Client.Files;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Space;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Files;
 
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 

@@ -1,11 +1,12 @@
 using Microsoft.Data.Sqlite;
 using Microsoft.Win32.SafeHandles;
 using SQLitePCL;
-using Wiber.Client.Files;
 using Wiber.Node.Broker.StateStore.Checksums;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Space;
+using Wiber.Platform.Files;
+using Wiber.Protocol.Files;
 
 namespace Wiber.Node.Broker.StateStore.Sqlite;
 
@@ -210,7 +211,7 @@ internal static class SqliteFileCheck
     }
 
     /// <summary>Why the copy of another node's file cannot be taken over, or nothing.</summary>
-    public static string? FindProblem(string path, string cluster, LogHash? applied)
+    public static string? FindProblem(string path, string cluster, RollingHash? applied)
     {
         try
         {
@@ -312,7 +313,7 @@ internal static class SqliteAdoption
     /// <param name="applied">Which state.</param>
     /// <param name="identity">Whose it becomes.</param>
     /// <exception cref="InvalidSnapshotException">It cannot be used.</exception>
-    public static void Adopt(string path, string cluster, LogHash applied, BrokerStoreIdentity identity)
+    public static void Adopt(string path, string cluster, RollingHash applied, BrokerStoreIdentity identity)
     {
         try
         {
@@ -346,7 +347,7 @@ internal sealed class SqliteBrokerSnapshot : ISqliteSnapshot
     private readonly SafeFileHandle _file;
     private readonly bool _hasFreePages;
 
-    public SqliteBrokerSnapshot(SqliteFiles files, string path, LogHash applied, bool hasFreePages)
+    public SqliteBrokerSnapshot(SqliteFiles files, string path, RollingHash applied, bool hasFreePages)
     {
         _hasFreePages = hasFreePages;
         _files = files;
@@ -358,7 +359,7 @@ internal sealed class SqliteBrokerSnapshot : ISqliteSnapshot
         Length = RandomAccess.GetLength(_file);
     }
 
-    public LogHash Applied { get; }
+    public RollingHash Applied { get; }
 
     public long Length { get; }
 

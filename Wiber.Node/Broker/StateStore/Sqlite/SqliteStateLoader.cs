@@ -12,7 +12,7 @@ internal static class SqliteStateLoader
 
     public static BrokerState Load(SqliteConnection connection)
     {
-        (LogHash applied, int clusterVersion, long logBytes, LogTrim trim, int nextTopic) = connection.ReadAll(
+        (RollingHash applied, int clusterVersion, long logBytes, LogTrim trim, int nextTopic) = connection.ReadAll(
             "SELECT applied_index, hash, format_version, log_bytes, trimmed_to, trimmed_at, next_topic FROM meta",
             row => (
                 ReadHash(row, 0),
@@ -68,10 +68,10 @@ internal static class SqliteStateLoader
     }
 
     /// <summary>What entry the state is after.</summary>
-    public static LogHash LoadApplied(SqliteConnection connection) =>
+    public static RollingHash LoadApplied(SqliteConnection connection) =>
         connection.ReadAll("SELECT applied_index, hash FROM meta", row => ReadHash(row, 0))[0];
 
-    private static LogHash ReadHash(SqliteDataReader row, int column) =>
+    private static RollingHash ReadHash(SqliteDataReader row, int column) =>
         new(row.GetIndex(column), row.GetUInt64(column + 1));
 
     private static TopicRow ReadTopic(SqliteDataReader row) => new(

@@ -120,13 +120,13 @@ internal sealed class SqliteViews(SqliteConnection connection, string path) : ID
         return positions;
     }
 
-    private sealed class View(SqliteViews owner, LogHash applied, long pageCount, long memoryBytesMax, Action verify) : ISqliteSnapshot
+    private sealed class View(SqliteViews owner, RollingHash applied, long pageCount, long memoryBytesMax, Action verify) : ISqliteSnapshot
     {
         private readonly Dictionary<long, byte[]> _pages = [];
         private bool _hasChecksums;
         private bool _isVerified;
 
-        public LogHash Applied => applied;
+        public RollingHash Applied => applied;
 
         public long Length => pageCount * owner._pageBytes;
 

@@ -54,7 +54,7 @@ internal readonly struct BucketFilter
     private static ulong BitsOf(ushort fingerprint)
     {
         // A shift uses only the lowest six bits of its count.
-        int hash = unchecked((int)LogHash.Mix(0, fingerprint));
+        int hash = unchecked((int)RollingHash.Mix(0, fingerprint));
         return (1UL << hash) | (1UL << (hash >> 6)) | (1UL << (hash >> 12)) | (1UL << (hash >> 18));
     }
 

@@ -28,7 +28,7 @@ internal readonly record struct TrieBucket(int Topic, int Bits, uint Prefix)
     public long Id => FirstIdOf(Topic) | (1L << Bits) | Prefix;
 
     /// <summary>Varies between buckets, because they fill at the same rate and would all overflow in one transaction.</summary>
-    public int Capacity => Bits == BitsMax ? int.MaxValue : CapacityMax - (int)(LogHash.Mix(0, (ulong)Id) % (CapacityMax / 2));
+    public int Capacity => Bits == BitsMax ? int.MaxValue : CapacityMax - (int)(RollingHash.Mix(0, (ulong)Id) % (CapacityMax / 2));
 
     /// <summary>The row id after the last page that the bucket can have.</summary>
     public long EndPageId => PageId(1 << PageBits);

@@ -1,6 +1,7 @@
-using Wiber.Client.Text;
+using Wiber.Client.Diagnostics;
+using Wiber.Protocol.Text;
 
-namespace Wiber.Client.Diagnostics.Alerts;
+namespace Wiber.Admin.Diagnostics.Alerts;
 
 /// <summary>A change of a problem.</summary>
 /// <param name="Change">What has changed.</param>

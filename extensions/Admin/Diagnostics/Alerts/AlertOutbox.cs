@@ -1,4 +1,4 @@
-namespace Wiber.Client.Diagnostics.Alerts;
+namespace Wiber.Admin.Diagnostics.Alerts;
 
 /// <summary>
 /// The alerts that the receiver has not accepted yet, and the backoff between attempts. It is pure, and not thread-safe.

@@ -1,4 +1,7 @@
-namespace Wiber.Client.Diagnostics.Alerts;
+using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
+
+namespace Wiber.Admin.Diagnostics.Alerts;
 
 /// <summary>One reading of a cluster's problems, and what limits the conclusions from a problem's absence.</summary>
 /// <param name="Cluster">The cluster's name.</param>

@@ -1,9 +1,11 @@
-using Wiber.Client.Api;
+using Wiber.Client;
 using Wiber.Client.Configuration;
+using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
 
-namespace Wiber.Client.Diagnostics.Alerts;
+namespace Wiber.Admin.Diagnostics.Alerts;
 
 /// <summary>
 /// Reads a cluster's problems for months: it can start during an outage, and follows changes of the membership.

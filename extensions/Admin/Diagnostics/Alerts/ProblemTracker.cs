@@ -1,4 +1,7 @@
-namespace Wiber.Client.Diagnostics.Alerts;
+using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
+
+namespace Wiber.Admin.Diagnostics.Alerts;
 
 /// <summary>Decides from successive lists when a problem is new, worse or has ended. It is pure: no task, clock or I/O.</summary>
 /// <remarks>

@@ -1,8 +1,9 @@
 using Wiber.Client.Consuming;
-using Wiber.Client.Text;
-using Wiber.Client.Transport;
+using Wiber.Client.Diagnostics;
+using Wiber.Protocol.Text;
+using Wiber.Protocol.Transport;
 
-namespace Wiber.Client.Diagnostics.Alerts;
+namespace Wiber.Admin.Diagnostics.Alerts;
 
 /// <summary>
 /// Polls the problems and delivers their alerts, in separate loops, so that a receiver that hangs hides no problem.

@@ -1,4 +1,6 @@
-namespace Wiber.Client.Diagnostics.Alerts;
+using Wiber.Client.Diagnostics;
+
+namespace Wiber.Admin.Diagnostics.Alerts;
 
 /// <summary>Notices that a job has died after some of a queue's dead jobs were retried or cancelled.</summary>
 /// <remarks>

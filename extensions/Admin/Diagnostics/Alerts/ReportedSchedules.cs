@@ -1,4 +1,6 @@
-namespace Wiber.Client.Diagnostics.Alerts;
+using Wiber.Client.Diagnostics;
+
+namespace Wiber.Admin.Diagnostics.Alerts;
 
 /// <summary>
 /// The schedules whose dead runs in one queue were reported. A schedule is reported again when it fails after it had no dead run.

@@ -2,10 +2,9 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
+using Wiber.Client.Diagnostics;
 
-namespace Wiber.Client.Diagnostics.Alerts;
+namespace Wiber.Admin.Diagnostics.Alerts;
 
 /// <summary>Writes an alert in the format of a webhook, in which a job's text can neither mention anyone nor disguise a link.</summary>
 internal static partial class WebhookBody

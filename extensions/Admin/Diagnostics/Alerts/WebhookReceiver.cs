@@ -1,11 +1,11 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Text;
 using Wiber.Client.Transport;
+using Wiber.Protocol.Text;
+using Wiber.Protocol.Transport;
 
-namespace Wiber.Client.Diagnostics.Alerts;
+namespace Wiber.Admin.Diagnostics.Alerts;
 
 /// <summary>Posts alerts to a webhook. No error quotes the URL, because its path and query are usually secret.</summary>
 /// <param name="url">The webhook.</param>

@@ -1,4 +1,4 @@
-using Wiber.Client.Api;
+using Wiber.Client.Problems;
 
 namespace Wiber.Gateway.Live.Documents;
 
@@ -85,5 +85,5 @@ internal sealed record NodeView
 /// <summary>The effect of stopping, suspending or isolating a node.</summary>
 internal sealed record NodeLoss(bool LacksMajority, string Text);
 
-/// <summary>The counts of a <see cref="Client.Diagnostics.ClusterMargin"/>.</summary>
+/// <summary>The counts of a <see cref="ClusterMargin"/>.</summary>
 internal sealed record MarginView(int Voters, int Usable, int Healthy, int Spare);

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
+using Wiber.Admin.Queues;
+using Wiber.Client.Consuming.Queues;
 using Wiber.Gateway.Live.Feeds;
 
 namespace Wiber.Gateway.Live.Documents;

@@ -1,6 +1,3 @@
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-
 namespace Wiber.Gateway.Live.Documents;
 
 /// <summary>What a page asks for over its WebSocket.</summary>

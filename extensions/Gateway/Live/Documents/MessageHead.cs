@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Gateway.Hosting;
 

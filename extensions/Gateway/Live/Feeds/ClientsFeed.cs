@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
+using Wiber.Admin.Security;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Gateway.Hosting;

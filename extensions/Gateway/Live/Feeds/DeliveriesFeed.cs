@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
+using Wiber.Admin.Queues;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Live.Documents;
 

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
-using Wiber.Client.Api;
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 
 namespace Wiber.Gateway.Live.Feeds;
 

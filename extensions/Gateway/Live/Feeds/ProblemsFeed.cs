@@ -1,8 +1,8 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Gateway.Hosting;
 
 namespace Wiber.Gateway.Live.Feeds;

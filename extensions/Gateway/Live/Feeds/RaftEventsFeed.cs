@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Wiber.Client.Api;
 using Wiber.Gateway.Hosting;
 
 namespace Wiber.Gateway.Live.Feeds;
@@ -22,7 +21,7 @@ internal sealed class RaftEventsFeed(GatewayContext gateway) : ILiveFeed
         // A repeat is counted in its first event, so the latest events are read again.
         Dictionary<Uri, long> cursors = gateway.Cluster.Nodes.ToDictionary(
             node => node.ClientUri, node => Math.Max(0, (_events.GetValueOrDefault(node.Id)?.LastOrDefault()?.Sequence ?? 0) - EventsPerNodeMax));
-        foreach (RaftEventList list in await NodeAnswers.AskAllAsync(
+        foreach (RaftEventList list in await NodeQueries.AskAllAsync(
             gateway.Cluster, (node, token) => gateway.Poller.GetRaftEventsAsync(node, cursors[node], token), cancellationToken))
         {
             RaftEvent[] all =

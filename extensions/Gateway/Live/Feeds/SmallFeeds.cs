@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
+using Wiber.Admin.Queues;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Live.Documents;
 
@@ -17,7 +16,7 @@ internal sealed class OrderingFeed(GatewayContext gateway) : ILiveFeed
     public async Task<byte[]?> LookAsync(CancellationToken cancellationToken)
     {
         OrderingStatus[] nodes =
-            await NodeAnswers.AskAllAsync(gateway.Cluster, gateway.Poller.GetOrderingAsync, cancellationToken);
+            await NodeQueries.AskAllAsync(gateway.Cluster, gateway.Poller.GetOrderingAsync, cancellationToken);
         return JsonSerializer.SerializeToUtf8Bytes(new OrderingFrame(nodes), GatewayJsonContext.Default.OrderingFrame);
     }
 }
@@ -31,7 +30,7 @@ internal sealed class TimeFeed(GatewayContext gateway) : ILiveFeed
 
     public async Task<byte[]?> LookAsync(CancellationToken cancellationToken)
     {
-        NodeTime[] nodes = await NodeAnswers.AskAllAsync(gateway.Cluster, gateway.Poller.GetTimeAsync, cancellationToken);
+        NodeTime[] nodes = await NodeQueries.AskAllAsync(gateway.Cluster, gateway.Poller.GetTimeAsync, cancellationToken);
         return JsonSerializer.SerializeToUtf8Bytes(new TimeFrame(nodes), GatewayJsonContext.Default.TimeFrame);
     }
 }

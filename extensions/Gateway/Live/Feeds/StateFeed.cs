@@ -1,7 +1,8 @@
 using System.Text.Json;
-using Wiber.Client.Api;
+using Wiber.Admin.Diagnostics;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Client.Processes;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Live.Documents;
@@ -39,7 +40,7 @@ internal sealed class StateFeed : ILiveFeed
         Task<MessageCount?> counting = _messages.LookAsync(cancellationToken);
         NodeView[] nodes = await Task.WhenAll(_gateway.Cluster.Nodes.Select(node => LookAsync(node, cancellationToken)));
         NodeView[] others = await Task.WhenAll(FindOthers(nodes).Select(member => LookAsync(member, cancellationToken)));
-        StateFrame frame = ClusterView.Compose(
+        StateFrame frame = ClusterSummary.Compose(
             _gateway.Cluster.Name, [.. nodes, .. others], await counting, DateTimeOffset.UtcNow);
         lock (_sync)
         {
@@ -122,7 +123,7 @@ internal sealed class StateFeed : ILiveFeed
 }
 
 /// <summary>Puts together what the nodes say of themselves.</summary>
-internal static class ClusterView
+internal static class ClusterSummary
 {
     /// <summary>After that a node that runs counts as silent.</summary>
     private const long SilentAfterMs = 1_000;
@@ -174,7 +175,7 @@ internal static class ClusterView
 }
 
 /// <summary>Asks all nodes the same at once.</summary>
-internal static class NodeAnswers
+internal static class NodeQueries
 {
     /// <summary>What those say that answer.</summary>
     public static async Task<T[]> AskAllAsync<T>(

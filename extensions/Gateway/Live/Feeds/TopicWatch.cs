@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Wiber.Client;
-using Wiber.Client.Api;
 
 namespace Wiber.Gateway.Live.Feeds;
 

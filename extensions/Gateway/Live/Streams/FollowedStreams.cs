@@ -1,10 +1,8 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
-using Wiber.Client.Api;
-using Wiber.Client.Api.Groups;
-using Wiber.Client.Logs;
-using Wiber.Client.Reading;
+using Wiber.Admin.Logs;
+using Wiber.Admin.Reading;
 using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Live.Documents;
 using Wiber.Gateway.Problems;
@@ -187,7 +185,7 @@ internal sealed class JobStream(GatewayContext gateway, Outbox page, string id, 
 }
 
 /// <summary>Follows the log of a node, also over its restarts.</summary>
-internal sealed class LogStream(NodeLog log, Outbox page, string id, int tail)
+internal sealed class NodeLogStream(NodeLog log, Outbox page, string id, int tail)
 {
     private const int LinesMax = 500;
 

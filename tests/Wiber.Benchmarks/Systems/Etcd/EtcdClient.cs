@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Http.Headers;
-using Wiber.Client.Transport;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Benchmarks.Systems.Etcd;
 

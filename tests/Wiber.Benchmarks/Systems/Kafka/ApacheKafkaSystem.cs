@@ -1,4 +1,4 @@
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 
 namespace Wiber.Benchmarks.Systems.Kafka;
 

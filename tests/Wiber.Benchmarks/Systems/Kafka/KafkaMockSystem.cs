@@ -1,5 +1,5 @@
 using System.Net;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
 
 namespace Wiber.Benchmarks.Systems.Kafka;
 

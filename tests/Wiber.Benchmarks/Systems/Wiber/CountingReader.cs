@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Api;
 
 namespace Wiber.Benchmarks.Systems.Wiber;
 

@@ -1,10 +1,10 @@
 using System.Globalization;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Processes;
 using Wiber.Benchmarks.Systems.Kafka;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
-using Wiber.Client.Processes;
 
 namespace Wiber.Benchmarks.Systems.Wiber;
 

@@ -1,9 +1,12 @@
 using System.Text;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Security;
 using Wiber.Benchmarks.Pauses;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
+using Wiber.Platform.Files;
+using Wiber.Platform.Security;
 using Wiber.Testing;
 
 namespace Wiber.Benchmarks.Systems.Wiber;

@@ -1,10 +1,10 @@
+using Wiber.Client.Api.Groups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
-using JobOutput = Wiber.Client.Api.Groups.JobOutput;
 
 namespace Wiber.Simulation.Checks.Models;
 

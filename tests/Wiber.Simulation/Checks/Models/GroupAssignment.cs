@@ -9,7 +9,7 @@ internal sealed record GroupAssignment(long Generation, IReadOnlyDictionary<Topi
 {
     public static readonly GroupAssignment None = new(0, new Dictionary<TopicPartition, PartitionOwnership>());
 
-    public static GroupAssignment Of(GroupDescription group) => new(
+    public static GroupAssignment Of(GroupMetadata group) => new(
         group.Generation,
         group.Partitions
             .Where(each => each.Ownership is not null)

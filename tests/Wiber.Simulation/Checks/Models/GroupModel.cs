@@ -81,7 +81,7 @@ internal sealed class GroupModel(ModelTopics topics)
             $"after entry {index} there are groups {string.Join(", ", names)}, and not {string.Join(", ", _groups.Keys)}");
         foreach ((string name, ModelGroup group) in _groups)
         {
-            GroupDescription description = groups.DescribeGroup(name)!;
+            GroupMetadata description = groups.DescribeGroup(name)!;
             CheckContents(index, group, description);
             var after = GroupAssignment.Of(description);
             string what = $"group {name} after entry {index}";
@@ -111,7 +111,7 @@ internal sealed class GroupModel(ModelTopics topics)
         Check.That(text == _texts.At(at), $"{node} has after entry {at} the groups {text} and not {_texts.At(at)}");
     }
 
-    private static void CheckContents(LogIndex index, ModelGroup group, GroupDescription description)
+    private static void CheckContents(LogIndex index, ModelGroup group, GroupMetadata description)
     {
         bool areSame = description.Members.All(each => description.Kind == GroupKind.Kafka && each.Member.Kafka is null
             ? group.KafkaMembers.ContainsKey(each.Member.Name)

@@ -11,7 +11,7 @@ internal static class GroupText
     public static string Of(ConsumerGroups groups)
     {
         var text = new StringBuilder();
-        foreach (GroupSummary summary in groups.ListGroups())
+        foreach (GroupListing summary in groups.ListGroups())
         {
             Append(text, groups.DescribeGroup(summary.Name)!);
         }
@@ -19,7 +19,7 @@ internal static class GroupText
         return text.ToString();
     }
 
-    private static void Append(StringBuilder text, GroupDescription group)
+    private static void Append(StringBuilder text, GroupMetadata group)
     {
         text.Append(CultureInfo.InvariantCulture, $"{group.Name} {group.Kind} {group.Phase} {group.Generation}:");
         text.Append(CultureInfo.InvariantCulture, $" {group.IsPaused} {group.Jobs?.Running} {group.Jobs?.Retrying}");

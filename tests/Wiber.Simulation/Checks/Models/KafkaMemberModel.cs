@@ -56,7 +56,7 @@ internal sealed class KafkaMemberModel
         return status;
     }
 
-    public void Follow(string what, ModelTopics topics, GroupDescription description, GroupAssignment after)
+    public void Follow(string what, ModelTopics topics, GroupMetadata description, GroupAssignment after)
     {
         Dictionary<string, KafkaMember> members = description.Members.Select(each => each.Member)
             .Where(member => member.Kafka is not null)

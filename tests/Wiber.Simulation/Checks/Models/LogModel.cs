@@ -121,7 +121,7 @@ internal sealed class LogModel
         }
         else if (expected.Topic is { } topic)
         {
-            TopicDescription? there = broker.FindTopic(topic.Name);
+            TopicMetadata? there = broker.FindTopic(topic.Name);
             Check.That(there is not null, $"{node}: entry {index} is for topic {topic.Name}, which it does not have");
             CheckTopic(node, topic, there, index);
         }
@@ -137,7 +137,7 @@ internal sealed class LogModel
     private void CheckTopics(string node, MessageBroker broker)
     {
         LogIndex at = broker.AppliedIndex;
-        IReadOnlyList<TopicDescription> topics = broker.ListTopics();
+        IReadOnlyList<TopicMetadata> topics = broker.ListTopics();
         ModelTopic[] expected = [.. Topics.All.Where(topic => topic.IsThereAt(at))];
         Check.That(
             topics.Count == expected.Length, $"{node} has {topics.Count} topics after entry {at}, and not {expected.Length}");
@@ -147,7 +147,7 @@ internal sealed class LogModel
         }
     }
 
-    private static void CheckTopic(string node, ModelTopic expected, TopicDescription topic, LogIndex at)
+    private static void CheckTopic(string node, ModelTopic expected, TopicMetadata topic, LogIndex at)
     {
         Check.That(
             topic.Name == expected.Name && topic.Number == expected.Number,
@@ -158,9 +158,9 @@ internal sealed class LogModel
             + $"and not {expected.PartitionCountAt(at)}");
         for (int partition = 0; partition < topic.Partitions.Count; partition++)
         {
-            PartitionDescription there = topic.Partitions[partition];
+            PartitionMetadata there = topic.Partitions[partition];
             ModelPartition model = expected.Partitions[partition];
-            var must = new PartitionDescription(partition, model.FirstAt(at), model.StableAt(at), model.MessageCountAt(at))
+            var must = new PartitionMetadata(partition, model.FirstAt(at), model.StableAt(at), model.MessageCountAt(at))
             {
                 UnstableCount = model.EndAt(at) - model.StableAt(at),
             };

@@ -1,5 +1,5 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Broker;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Simulation.Checks.Models;
 

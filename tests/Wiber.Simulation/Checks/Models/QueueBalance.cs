@@ -25,7 +25,7 @@ internal sealed class QueueBalance(ModelTopics topics)
 
     public void Restart() => _expected = null;
 
-    public void Follow(LogIndex index, GroupDescription? queue, bool isCounted)
+    public void Follow(LogIndex index, GroupMetadata? queue, bool isCounted)
     {
         GroupPartitionDescription[] read = [.. queue?.Partitions.Where(each => each.Committed is not null) ?? []];
         bool isSame = read.Select(each => each.Partition).SequenceEqual(_partitions);

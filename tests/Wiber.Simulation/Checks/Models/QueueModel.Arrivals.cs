@@ -1,15 +1,14 @@
 using System.Globalization;
 using System.Text;
+using Wiber.Client.Api;
+using Wiber.Client.Api.Groups;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
-using DeadLetter = Wiber.Client.Api.DeadLetter;
-using JobOutput = Wiber.Client.Api.Groups.JobOutput;
-using JobStatus = Wiber.Client.Api.Groups.JobStatus;
-using QueueJob = Wiber.Client.Api.Groups.QueueJob;
+using Wiber.Protocol.Api.Groups;
 
 namespace Wiber.Simulation.Checks.Models;
 

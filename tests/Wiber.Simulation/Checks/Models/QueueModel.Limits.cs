@@ -2,7 +2,7 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
-using JobStatus = Wiber.Client.Api.Groups.JobStatus;
+using Wiber.Protocol.Api.Groups;
 
 namespace Wiber.Simulation.Checks.Models;
 

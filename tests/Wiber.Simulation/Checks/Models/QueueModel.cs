@@ -5,7 +5,7 @@ using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
-using JobStatus = Wiber.Client.Api.Groups.JobStatus;
+using Wiber.Protocol.Api.Groups;
 
 namespace Wiber.Simulation.Checks.Models;
 
@@ -130,7 +130,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
         }
 
         _offsets = offsets ?? new Dictionary<TopicPartition, CommittedOffset>();
-        GroupDescription? queue = Groups.DescribeGroup(Name);
+        GroupMetadata? queue = Groups.DescribeGroup(Name);
         CheckDead(index, queue?.Jobs?.Dead ?? 0);
         CheckRuns(index);
         if (_exists)

@@ -36,7 +36,7 @@ internal sealed class TransportChecks(SimulatedTransport transport)
     public void SilentNodeIsLeft(SimulatedAttempt attempt)
     {
         SimulatedHost host = attempt.Host;
-        if (host.Condition is HostCondition.Suspended or HostCondition.Dropping && attempt.Pending.Kind == RequestKind.Failover)
+        if (host.Condition is HostCondition.Suspended or HostCondition.Dropping && attempt.Pending.Kind == PendingKind.Failover)
         {
             long silentMs = transport.Now - Math.Max(attempt.Pending.Start, host.ConditionSince);
             long limitMs = (attempt.Pending.WaitMs > 0 ? 2_250 : 1_000) + transport.Options.ConnectTimeout.ToMs() + (4 * StepMs)

@@ -1,8 +1,10 @@
 using System.Globalization;
+using Wiber.Admin.Diagnostics;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Testing.Endurance;
 
 namespace Wiber.Trials.Endurance.Clients;

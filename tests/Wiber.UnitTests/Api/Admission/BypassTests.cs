@@ -1,4 +1,5 @@
 using Mono.Cecil;
+using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Security;
 using Wiber.Node;
@@ -11,8 +12,8 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Messages;
 using Wiber.UnitTests.Api.Security;
-using WiberErrorCodes = Wiber.Client.Api.WiberErrorCodes;
 
 namespace Wiber.UnitTests.Api.Admission;
 
@@ -111,7 +112,7 @@ public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
     {
         await ProposeAsync(new CreateTopic("rejecting", TopicConfig.Default), Caller.Cluster);
         Node.Api.Publishing.Publisher publisher = node.Get<Node.Api.Publishing.Publisher>();
-        TopicDescription topic = node.Broker.FindTopic("rejecting")!;
+        TopicMetadata topic = node.Broker.FindTopic("rejecting")!;
         RoutedBatch batch = publisher.Context.Router.Begin(topic);
         Assert.True(batch.TryAdd(new() { Payload = "a" }, out _) && batch.TryAdd(new() { Payload = "b" }, out _));
         var write = new WriteOperation(publisher.Context, WritePolicy.WholeBatch, topic, batch) { ExpectedOffset = 0 };

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Fuzz.Corpus;
@@ -14,9 +15,9 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.Platform.Security;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker;
-using WiberErrorCodes = Wiber.Client.Api.WiberErrorCodes;
 
 namespace Wiber.UnitTests.Api.Admission;
 

@@ -46,7 +46,7 @@ public sealed class DiskFullTests : IAsyncLifetime
         {
             using HttpResponseMessage response = await _node.Http.PostAsync("/v1/topics/t/messages", Json("""{"payload":"x"}"""));
             Assert.Equal(HttpStatusCode.InsufficientStorage, response.StatusCode);
-            Assert.Equal("disk_full", (await response.Content.ReadFromJsonAsync<Problem>())?.Code);
+            Assert.Equal("disk_full", (await response.Content.ReadFromJsonAsync<ProblemDocument>())?.Code);
             await AssertRejectedAsync(() => _client.PublishAsync("t", OutgoingMessage.Text("x")));
         }
 

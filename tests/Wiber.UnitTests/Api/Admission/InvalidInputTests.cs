@@ -1,11 +1,11 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;

@@ -2,6 +2,7 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Compatibility.Lines;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Protocol.Security;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.Security;
 

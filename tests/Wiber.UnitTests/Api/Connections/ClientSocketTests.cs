@@ -3,8 +3,8 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
-using Wiber.Client.Measuring;
 using Wiber.Node.Api.Connections;
+using Wiber.Platform.Measuring;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Api.Connections;

@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
-using Wiber.Client.Measuring;
 using Wiber.Node.Api.Compatibility.Lines;
 using Wiber.Node.Api.Json;
+using Wiber.Platform.Measuring;
 using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Api.Connections;

@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Transport;
 using Wiber.Node.Api.Forwarding;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.UnitTests.Api.Forwarding;
 

@@ -1,10 +1,10 @@
 using System.Text;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Processes;
-using Wiber.Client.Transport;
+using Wiber.Admin.Processes;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
+using Wiber.Protocol.Transport;
 using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Api.Forwarding;

@@ -1,8 +1,9 @@
+using Wiber.Admin.Reading;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Client.Messages;
-using Wiber.Client.Reading;
+using Wiber.Protocol.Messages;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Consuming;
 

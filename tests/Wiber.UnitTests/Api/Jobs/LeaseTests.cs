@@ -5,6 +5,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Api;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 

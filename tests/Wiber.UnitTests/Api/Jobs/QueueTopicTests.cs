@@ -6,6 +6,7 @@ using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.Security;

@@ -2,8 +2,8 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
 using Wiber.Client;
-using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Protocol.Api;
 using Wiber.Testing;
 using Wiber.UnitTests.Client.Consuming;
 

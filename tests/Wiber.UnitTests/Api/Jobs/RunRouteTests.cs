@@ -3,6 +3,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Security;
+using Wiber.Protocol.Security;
 using Wiber.UnitTests.Api.Security;
 
 namespace Wiber.UnitTests.Api.Jobs;

@@ -1,7 +1,7 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.UnitTests.Api.Kafka;
 

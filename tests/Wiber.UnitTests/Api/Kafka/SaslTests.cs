@@ -4,6 +4,7 @@ using System.Text;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Tokens;
+using Wiber.Protocol.Security;
 using Wiber.UnitTests.Api.Security;
 
 namespace Wiber.UnitTests.Api.Kafka;

@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
+using Wiber.Protocol.Messages;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Api.OpenApi;

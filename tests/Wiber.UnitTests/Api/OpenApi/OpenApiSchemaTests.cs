@@ -6,6 +6,7 @@ using System.Text.RegularExpressions;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Publishing;
+using Wiber.Protocol.Api;
 
 namespace Wiber.UnitTests.Api.OpenApi;
 
@@ -32,7 +33,7 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
     private static readonly Dictionary<string, string[]> NodeOnly = new()
     {
         [nameof(BatchPublishAnswer)] = ["offsets", "partitions"],
-        [nameof(Wiber.Client.Api.Problem)] = ["results"],
+        [nameof(ProblemDocument)] = ["results"],
     };
 
     private static readonly string[] CodesOfClientAndBridge =

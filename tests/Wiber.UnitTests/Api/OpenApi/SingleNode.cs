@@ -3,9 +3,9 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Admin.Processes;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
 using Wiber.Node.Api;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Tokens;
@@ -16,6 +16,7 @@ using Wiber.Node.Clock;
 using Wiber.Node.Host;
 using Wiber.Node.Peers;
 using Wiber.Node.Storage;
+using Wiber.Platform.Backups;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Api.OpenApi;

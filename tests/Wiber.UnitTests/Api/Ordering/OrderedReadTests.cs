@@ -3,10 +3,11 @@ using System.Net;
 using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json;
+using Wiber.Admin.Reading;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Messages;
-using Wiber.Client.Reading;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 

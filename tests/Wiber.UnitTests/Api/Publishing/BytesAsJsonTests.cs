@@ -10,6 +10,8 @@ using Wiber.Node.Api.Reading;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.UnitTests.Api.Publishing;
 
@@ -117,7 +119,7 @@ public sealed class BytesAsJsonTests
         byte[]? none = null;
 
         Assert.Null((OutgoingMessage.Text("p") with { KeyBytes = none }).KeyBytes);
-        Assert.Null(new Wiber.Client.Api.MessageFilter { KeyBytes = none }.KeyBytes);
+        Assert.Null(new MessageFilter { KeyBytes = none }.KeyBytes);
         Assert.True(MessageHeader.OfBytes("a", none).IsNull);
         Assert.Equal(0, (OutgoingMessage.Text("p") with { KeyBytes = Array.Empty<byte>() }).KeyBytes!.Value.Length);
     }

@@ -1,9 +1,9 @@
 using System.Net;
+using Wiber.Admin.Reading;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
-using Wiber.Client.Reading;
+using Wiber.Protocol.Messages;
 using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Api.Publishing;

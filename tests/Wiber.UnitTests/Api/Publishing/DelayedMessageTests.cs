@@ -4,11 +4,14 @@ using Wiber.Client.Messages;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.Writes;
+using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Background;
-using DeleteTopic = Wiber.Node.Broker.Commands.DeleteTopic;
 
 namespace Wiber.UnitTests.Api.Publishing;
 
@@ -197,7 +200,7 @@ public sealed class DelayedMessageTests(SingleNode node) : IClassFixture<SingleN
     {
         PublishAnswer original = await _client.PublishAsync("raced", OutgoingMessage.Text("first") with { Id = "x", Delay = TimeSpan.FromHours(1) });
         WriteContext context = node.Get<WriteContext>();
-        Node.Broker.Model.TopicDescription topic = node.Broker.FindTopic("raced")!;
+        TopicMetadata topic = node.Broker.FindTopic("raced")!;
         RoutedBatch batch = context.Router.Begin(topic);
         Assert.True(batch.TryAdd(new() { Id = "x", Payload = "second" }, out _));
         var cancel = new Node.Broker.Commands.DeleteMessage(node.Broker.FindTopic(original.Topic)!.Number, 0, original.Offset!.Value);

@@ -4,6 +4,8 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Publishing;
 using Wiber.Client.Security;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Security;
 using Wiber.UnitTests.Client.Consuming;

@@ -4,6 +4,8 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client;

@@ -5,8 +5,11 @@ using Wiber.Node.Background;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
+using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Background;
@@ -191,7 +194,7 @@ public sealed class FollowedKeyTests(SingleNode node) : IClassFixture<SingleNode
     {
         await WriteForeignAsync(Older, Newest);
         WriteContext context = node.Get<WriteContext>();
-        Node.Broker.Model.TopicDescription topic = node.Broker.FindTopic(_topic)!;
+        TopicMetadata topic = node.Broker.FindTopic(_topic)!;
         RoutedBatch batch = context.Router.Begin(topic);
         Assert.True(batch.TryAdd(Value.ToContent(), out _));
 

@@ -1,9 +1,9 @@
 using System.Text;
+using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background.Writes;
-using WiberErrorCodes = Wiber.Client.Api.WiberErrorCodes;
 
 namespace Wiber.UnitTests.Api.Publishing;
 

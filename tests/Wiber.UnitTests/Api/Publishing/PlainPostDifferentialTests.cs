@@ -6,12 +6,12 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
-using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Publishing;
+using Wiber.Protocol.Api;
 
 namespace Wiber.UnitTests.Api.Publishing;
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Wiber.Client.Messages;
 using Wiber.Node.Background.Writes;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.UnitTests.Api.Publishing;
 

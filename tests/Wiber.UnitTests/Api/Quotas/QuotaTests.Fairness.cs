@@ -12,6 +12,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Clock;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Broker;

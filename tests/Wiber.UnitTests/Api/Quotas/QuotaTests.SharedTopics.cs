@@ -1,10 +1,9 @@
 using System.Text;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Messages;
-using Wiber.Client.Mirroring;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Background.Delays;
+using Wiber.Protocol.Messages;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.Kafka.Transactions;
 

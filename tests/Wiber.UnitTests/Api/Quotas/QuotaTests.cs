@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Kafka.Protocol;

@@ -2,11 +2,11 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Configuration;
-using Wiber.Client.Messages;
-using Wiber.Client.Mirroring;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Broker.Model;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.Security;
 

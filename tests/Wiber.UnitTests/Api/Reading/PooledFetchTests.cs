@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Protocol.Messages;
 using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Api.Reading;

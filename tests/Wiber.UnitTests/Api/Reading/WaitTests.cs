@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Protocol.Api;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Security;
 using Wiber.UnitTests.Client.Consuming;

@@ -1,5 +1,6 @@
 using Wiber.Client.Security;
 using Wiber.Node.Api.Schedules;
+using Wiber.Platform.Security;
 
 namespace Wiber.UnitTests.Api.Schedules;
 

@@ -5,6 +5,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Schedules;
+using Wiber.Protocol.Api;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Api.Security;

@@ -5,6 +5,8 @@ using Wiber.Client.Security;
 using Wiber.Node.Api.Watching;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.UnitTests.Api.Security;
 

@@ -4,6 +4,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Protocol.Security;
 using Wiber.UnitTests.Api.Kafka;
 
 namespace Wiber.UnitTests.Api.Security;

@@ -2,6 +2,8 @@ using System.Net.Http.Headers;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Node.Peers;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 

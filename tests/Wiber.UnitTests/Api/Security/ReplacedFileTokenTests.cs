@@ -3,6 +3,7 @@ using Wiber.Node.Api.Tokens;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
+using Wiber.Platform.Security;
 
 namespace Wiber.UnitTests.Api.Security;
 

@@ -1,14 +1,18 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Wiber.Admin;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
-using Wiber.Client.Files;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Tokens;
+using Wiber.Platform.Backups;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Files;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 

@@ -1,4 +1,3 @@
-using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Tokens;
@@ -6,6 +5,9 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Security;
 
 namespace Wiber.UnitTests.Api.Security;
 

@@ -11,6 +11,8 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Hosting;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Kafka;
 using Wiber.UnitTests.Api.Kafka.Transactions;

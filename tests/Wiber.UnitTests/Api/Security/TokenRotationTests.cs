@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Wiber.Admin.Security;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
@@ -8,6 +9,9 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Jobs;
 using Wiber.UnitTests.Api.Kafka;

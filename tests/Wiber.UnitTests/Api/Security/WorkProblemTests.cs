@@ -1,10 +1,13 @@
+using Wiber.Admin.Diagnostics.Alerts;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Diagnostics;
-using Wiber.Client.Diagnostics.Alerts;
+using Wiber.Client.Problems;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Cluster;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Api.Groups;
 using Wiber.Testing;
 using Wiber.UnitTests.Client.Consuming;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Delays;
@@ -12,10 +13,10 @@ using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.StateStore;
 using Wiber.Simulation.Storage;
 using Wiber.UnitTests.Broker;
-using MissedRuns = Wiber.Client.Api.MissedRuns;
 
 namespace Wiber.UnitTests.Background.Delays;
 
@@ -90,7 +91,7 @@ internal sealed class DeliveryBench
             var time = DateTimeOffset.Parse(header.FindText()!, CultureInfo.InvariantCulture);
             Assert.True(time <= Now, $"the run of {time} was published at {Now}");
             _runs.Add((name.FindText()!, time));
-            TopicDescription topic = Broker.FindTopic(Topic)!;
+            TopicMetadata topic = Broker.FindTopic(Topic)!;
             Apply(new TrimPartitions([new PartitionBeginning(topic.Number, 0, SkipsIfUnfinished ? 0 : topic.Partitions[0].EndOffset)]));
         }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Client.Api;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -9,10 +10,9 @@ using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
+using Wiber.Protocol.Api;
 using Wiber.Simulation.Storage;
 using Wiber.UnitTests.Broker;
-using MissedRuns = Wiber.Client.Api.MissedRuns;
-using PlannedDelivery = Wiber.Client.Api.PlannedDelivery;
 
 namespace Wiber.UnitTests.Background.Delays;
 

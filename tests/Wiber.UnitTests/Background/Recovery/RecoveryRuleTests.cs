@@ -14,7 +14,7 @@ public sealed class RecoveryRuleTests
     private static readonly PeerLog Self = Log(3);
     private static readonly PeerLog Leader = Log(1) with { Traits = Good | PeerTraits.Leader };
     private static readonly PeerLog Follower = Log(2);
-    private static readonly Fault LostVote = new Fault.Unusable("vote");
+    private static readonly DataFault LostVote = new DataFault.Unusable("vote");
     private static readonly LogEnd Open = LogEnd.OfTerm(new Term(2));
 
     [Fact]
@@ -38,7 +38,7 @@ public sealed class RecoveryRuleTests
     [Fact]
     public void A_vote_is_restored_above_all_terms_if_every_member_responds_and_the_others_need_the_node()
     {
-        var fault = new Fault.Vote("vote");
+        var fault = new DataFault.Vote("vote");
         PeerLog voteless = Follower with { Traits = PeerTraits.Recovering, Term = new Term(7) };
         PeerLog With(params Member[] members) => Log(1) with { Members = new PlacedMembership(new LogIndex(9), new Membership(members)) };
 
@@ -53,7 +53,7 @@ public sealed class RecoveryRuleTests
     [Fact]
     public void An_identity_is_restored_only_with_the_disk_number_that_the_members_list()
     {
-        var fault = new Fault.Identity("identity");
+        var fault = new DataFault.Identity("identity");
         PeerLog[] peers = [Log(1), Follower with { Traits = PeerTraits.Recovering }];
 
         Assert.IsType<RecoveryAction.RestoreIdentity>(Decide(fault, Self, peers));
@@ -80,7 +80,7 @@ public sealed class RecoveryRuleTests
     public void A_peer_supplies_the_start_of_the_log_if_any_node_knows_that_it_is_committed()
     {
         var start = new LogReset(new LogLink(new LogIndex(8), new Term(2), 77), Self.Members);
-        var fault = new Fault.LogStart(start.Link.Index, start.Link, "");
+        var fault = new DataFault.LogStart(start.Link.Index, start.Link, "");
         PeerLog peer = Follower with { Base = start };
 
         Assert.IsType<RecoveryAction.Wait>(Decide(fault, Self, peer));
@@ -99,7 +99,7 @@ public sealed class RecoveryRuleTests
     [Fact]
     public void A_conflicting_history_is_set_aside_only_by_an_operator()
     {
-        var facts = new RecoveryFacts(new Fault.Conflict(new ConflictMark(new LogIndex(7), ""), ""), SurveyOf(Self, Leader, Follower));
+        var facts = new RecoveryFacts(new DataFault.Conflict(new ConflictMark(new LogIndex(7), ""), ""), SurveyOf(Self, Leader, Follower));
 
         Assert.Contains("accept-loss n3 --after 7", Assert.IsType<RecoveryAction.Wait>(RecoveryRule.Decide(facts)).Reason);
         Assert.IsType<RecoveryAction.Wait>(RecoveryRule.Decide(facts with { AcceptedLoss = new LogIndex(6) }));
@@ -126,7 +126,7 @@ public sealed class RecoveryRuleTests
     public void An_accepted_loss_covers_no_entry_that_a_reachable_node_still_has()
     {
         var after = new LogLink(Self.End.Index, Self.Term, 0);
-        var fault = new Fault.Entries(new LogGap(default, 0, after, 0, new GapEnd(new LogIndex(14), null), ""), default);
+        var fault = new DataFault.Entries(new LogGap(default, 0, after, 0, new GapEnd(new LogIndex(14), null), ""), default);
         var facts = new RecoveryFacts(fault, SurveyOf(Self with { Possible = Open }, Follower with { End = End(12) }));
 
         Assert.Equal(End(12), Assert.IsType<RecoveryAction.Cut>(RecoveryRule.Decide(facts with { AcceptedLoss = after.Index })).Required);
@@ -160,7 +160,7 @@ public sealed class RecoveryRuleTests
         Assert.Equal(End(30), guard.GetLimit(hasCaughtUp: false).End);
     }
 
-    private static RecoveryAction Decide(Fault fault, PeerLog self, params PeerLog[] peers) =>
+    private static RecoveryAction Decide(DataFault fault, PeerLog self, params PeerLog[] peers) =>
         RecoveryRule.Decide(new RecoveryFacts(fault, SurveyOf(self, peers)));
 
     private static Survey SurveyOf(PeerLog self, params PeerLog[] peers) => new(self, [Voter(1), Voter(2)], peers);

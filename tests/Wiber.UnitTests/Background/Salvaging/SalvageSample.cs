@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using Wiber.Client.Messages;
 using Wiber.Node.Background.Archiving;
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Broker;
@@ -13,6 +12,7 @@ using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Space;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.Storage;
 using Wiber.UnitTests.Broker;
 using Wiber.UnitTests.Broker.Archiving;

@@ -12,6 +12,7 @@ using Wiber.Node.Host;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Platform.Backups;
 using Wiber.UnitTests.Broker;
 using Wiber.UnitTests.Broker.Archiving;
 using Wiber.UnitTests.Broker.Reading;
@@ -186,7 +187,7 @@ public sealed class SalvageTests(SalvageSample sample) : IClassFixture<SalvageSa
         return string.Join(", ", lost.Select(range => $"{range.Topic} {range.FirstOffset}-{range.LastOffset}"));
     }
 
-    private void Compare(MessageBroker restored, TopicDescription topic, LostOffsets[] lost)
+    private void Compare(MessageBroker restored, TopicMetadata topic, LostOffsets[] lost)
     {
         List<StoredMessage> expected = EveryRead.Forward(sample.Broker, topic.Name);
         foreach (LostOffsets range in lost)
@@ -197,7 +198,7 @@ public sealed class SalvageTests(SalvageSample sample) : IClassFixture<SalvageSa
         }
 
         Assert.Equal(expected.Select(ModelMessage.Describe), EveryRead.Forward(restored, topic.Name).Select(ModelMessage.Describe));
-        PartitionDescription partition = restored.FindTopic(topic.Name)!.Partitions[0];
+        PartitionMetadata partition = restored.FindTopic(topic.Name)!.Partitions[0];
         Assert.Equal(expected.Count, partition.MessageCount);
         JobScan scan = restored.ScanJobs("queue", new TopicBacklog(topic.Name, topic.Number, [0], 0), 1_000)!;
         Assert.Equal((expected.Count, partition.EndOffset), (scan.JobCount, scan.Ranges[0].To));

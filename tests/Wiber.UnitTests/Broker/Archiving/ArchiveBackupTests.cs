@@ -1,5 +1,4 @@
 using System.Text;
-using Wiber.Client.Backups;
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -7,6 +6,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
+using Wiber.Platform.Backups;
 
 namespace Wiber.UnitTests.Broker.Archiving;
 

@@ -1,7 +1,5 @@
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
-using Wiber.Client.Api;
-using Wiber.Client.Messages;
 using Wiber.Node.Background.Archiving;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -15,6 +13,8 @@ using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 using Wiber.UnitTests.Storage;
 
 namespace Wiber.UnitTests.Broker.Archiving;

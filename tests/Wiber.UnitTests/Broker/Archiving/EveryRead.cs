@@ -1,8 +1,8 @@
 using System.Text;
-using Wiber.Client.Text;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Protocol.Text;
 using Wiber.UnitTests.Broker.Reading;
 
 namespace Wiber.UnitTests.Broker.Archiving;
@@ -18,7 +18,7 @@ internal static class EveryRead
 
     /// <summary>Reads a topic or one partition from the start, in pages.</summary>
     public static List<StoredMessage> Forward(
-        MessageBroker broker, string topic, int? partition = null, int pageSize = 100, MessageFilter? filter = null)
+        MessageBroker broker, string topic, int? partition = null, int pageSize = 100, ReadFilter? filter = null)
     {
         var read = new TopicRead
         {
@@ -26,7 +26,7 @@ internal static class EveryRead
             Partition = partition,
             MessagesMax = pageSize,
             BytesMax = 100_000,
-            Filter = filter ?? MessageFilter.None,
+            Filter = filter ?? ReadFilter.None,
         };
         var messages = new List<StoredMessage>();
         var page = new TopicReadResult { Status = ReadStatus.Found, IsComplete = false };
@@ -40,22 +40,22 @@ internal static class EveryRead
         return messages;
     }
 
-    private static IEnumerable<string> Describe(MessageBroker broker, TopicDescription topic, Random random)
+    private static IEnumerable<string> Describe(MessageBroker broker, TopicMetadata topic, Random random)
     {
         List<StoredMessage> all = Forward(broker, topic.Name, pageSize: random.Next(1, 50));
         IEnumerable<string> lines = all.Select(message => $"{Text(message)} {message.HybridTime} {message.Term}")
             .Concat(Backward(broker, topic.Name, random.Next(1, 200)))
-            .Concat(Forward(broker, topic.Name, filter: new MessageFilter { Text = new TextPattern("77"u8.ToArray()) }).Select(Text));
+            .Concat(Forward(broker, topic.Name, filter: new ReadFilter { Text = new TextPattern("77"u8.ToArray()) }).Select(Text));
         foreach (StoredMessage sample in all.Where(_ => random.Next(25) == 0))
         {
             byte[] id = Encoding.UTF8.GetBytes(sample.Place.ToString());
             lines = lines
-                .Concat(Forward(broker, topic.Name, filter: new MessageFilter { Id = id }).Select(Text))
+                .Concat(Forward(broker, topic.Name, filter: new ReadFilter { Id = id }).Select(Text))
                 .Append($"time {broker.FindOffsetByTime(topic.Name, sample.Partition, sample.TimestampUs)}")
                 .Append(Text(broker.FindMessage(topic.Name, sample.Partition, sample.Offset)!.Value));
         }
 
-        foreach (PartitionDescription partition in topic.Partitions)
+        foreach (PartitionMetadata partition in topic.Partitions)
         {
             ReadResult last = broker.ReadLast(topic.Name, partition.Partition, 3, 100_000);
             lines = lines
@@ -82,7 +82,7 @@ internal static class EveryRead
         }
     }
 
-    private static IEnumerable<string> Batches(MessageBroker broker, string topic, PartitionDescription partition, int bytesMax)
+    private static IEnumerable<string> Batches(MessageBroker broker, string topic, PartitionMetadata partition, int bytesMax)
     {
         for (long offset = 0; offset < partition.EndOffset;)
         {

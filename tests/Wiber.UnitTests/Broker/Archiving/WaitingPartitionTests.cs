@@ -1,5 +1,4 @@
 using System.Text;
-using Wiber.Client.Api;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
@@ -7,6 +6,7 @@ using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Api;
 using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Archiving;

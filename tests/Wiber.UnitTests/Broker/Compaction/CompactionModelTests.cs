@@ -269,7 +269,7 @@ public sealed class CompactionModelTests : IDisposable
 
     private static StoredMessage? FindLatest(MessageBroker broker, string key, int? partition = null)
     {
-        var filter = new MessageFilter { Key = Encoding.UTF8.GetBytes(key) };
+        var filter = new ReadFilter { Key = Encoding.UTF8.GetBytes(key) };
         var read = new TopicRead { Topic = "t", Partition = partition, MessagesMax = 1, BytesMax = 1, Filter = filter };
         return broker.ReadLast(read, LogPlace.End).Messages is [var message] ? message : null;
     }

@@ -8,6 +8,7 @@ using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Compaction;
@@ -121,14 +122,14 @@ public sealed class ConditionTests
         Assert.Empty(ReadCurrent(key: "k"));
         Assert.Empty(ReadCurrent(id: "first"));
         Assert.Empty(ReadCurrent(key: "a", id: "first"));
-        Assert.Empty(_broker.Read(Query(new MessageFilter { Current = true, Key = "a"u8.ToArray() }), TopicCursor.At(0, 3)).Messages);
+        Assert.Empty(_broker.Read(Query(new ReadFilter { Current = true, Key = "a"u8.ToArray() }), TopicCursor.At(0, 3)).Messages);
     }
 
     [Fact]
     public void A_key_that_is_overwritten_during_a_read_is_not_missed()
     {
         Publish(Value with { Key = "first" }, Value);
-        var filter = new MessageFilter { Current = true, IsVisible = (in MessageView _) => Publish(Value).IsStored };
+        var filter = new ReadFilter { Current = true, IsVisible = (in MessageView _) => Publish(Value).IsStored };
 
         TopicReadResult page = _broker.Read(Query(filter), TopicCursor.Start);
 
@@ -145,11 +146,11 @@ public sealed class ConditionTests
         Assert.InRange(_log.EntriesRead, 1, 2 * BrokerLimits.EntriesPerIndexItem);
     }
 
-    private static TopicRead Query(MessageFilter filter) => new() { Topic = "t", MessagesMax = 100, BytesMax = 10_000, Filter = filter };
+    private static TopicRead Query(ReadFilter filter) => new() { Topic = "t", MessagesMax = 100, BytesMax = 10_000, Filter = filter };
 
     private long[] ReadCurrent(string? key = null, string? id = null)
     {
-        TopicRead read = Query(new MessageFilter
+        TopicRead read = Query(new ReadFilter
         {
             Current = true,
             Key = key is null ? null : Encoding.UTF8.GetBytes(key),

@@ -1,8 +1,8 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.UnitTests.Broker.Compaction;
 

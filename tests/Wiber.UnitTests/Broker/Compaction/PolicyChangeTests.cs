@@ -1,9 +1,9 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Clock;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.UnitTests.Broker.Compaction;
 

@@ -1,11 +1,11 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Duplicates;

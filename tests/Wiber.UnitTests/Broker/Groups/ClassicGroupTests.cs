@@ -26,7 +26,7 @@ public sealed class ClassicGroupTests
         Assert.Equal((GroupStatus.Joined, 1), (outcome.Status, outcome.Generation));
         Assert.Equal(["a", "b"], View.State.Members.Select(member => member.Id));
 
-        GroupDescription shown = _bench.Describe();
+        GroupMetadata shown = _bench.Describe();
         Assert.Equal((GroupKind.Kafka, GroupPhase.Stable, "consumer"), (shown.Kind, shown.Phase, shown.ProtocolType));
         Assert.Equal(["a", "a", "b"], shown.Partitions.Select(partition => partition.Ownership!.Value.Owner));
         Assert.Equal([2, 1], shown.Members.Select(member => member.PartitionCount));

@@ -73,7 +73,7 @@ internal sealed class GroupBench
             $"{each.Topic}:{each.Partition.Partition}{(each.IsRevoking ? "!" : "")}"))
         : "gone";
 
-    public GroupDescription Describe() => Groups.DescribeGroup("g")!;
+    public GroupMetadata Describe() => Groups.DescribeGroup("g")!;
 
     private LogIndex NextIndex() => new(++_index);
 }

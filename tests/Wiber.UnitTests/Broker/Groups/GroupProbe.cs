@@ -14,7 +14,7 @@ internal static class GroupProbe
         ? $"{group with { Refused = [] }} {string.Join(' ', group.Refused)} {string.Join(' ', group.Queue?.Jobs ?? [])}"
         : $"{outcome.GroupDigest}";
 
-    private static string Describe(GroupDescription group) => string.Join(
+    private static string Describe(GroupMetadata group) => string.Join(
         '\n',
         [
             $"{group.Name} {group.Kind} {group.Phase} {group.Generation} {group.IsPaused} {group.Jobs}",

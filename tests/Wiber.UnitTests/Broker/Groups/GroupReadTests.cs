@@ -27,7 +27,7 @@ public sealed class GroupReadTests
         _bench.Join("a", "t");
         _bench.Commit("b", new PartitionOffset(_bench.Find("t", 3), 30, "note"));
 
-        GroupDescription group = _bench.Describe();
+        GroupMetadata group = _bench.Describe();
 
         Assert.Equal(("g", GroupPhase.Rebalancing, 2), (group.Name, group.Phase, group.Generation));
         Assert.Equal(["a", "b"], group.Members.Select(member => member.Member.Name));
@@ -52,9 +52,9 @@ public sealed class GroupReadTests
         _bench.Apply(new ResetOffsets("h", [new PartitionOffset(_bench.Find("t", 0), 1)]));
         Assert.Equal(
             [
-                new GroupSummary("f", GroupPhase.Stable, 1, 1, 0),
-                new GroupSummary("g", GroupPhase.Stable, 1, 1, 0),
-                new GroupSummary("h", GroupPhase.Empty, 0, 0, 1),
+                new GroupListing("f", GroupPhase.Stable, 1, 1, 0),
+                new GroupListing("g", GroupPhase.Stable, 1, 1, 0),
+                new GroupListing("h", GroupPhase.Empty, 0, 0, 1),
             ],
             _bench.Groups.ListGroups());
     }

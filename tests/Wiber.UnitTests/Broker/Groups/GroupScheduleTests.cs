@@ -195,7 +195,7 @@ public sealed class GroupScheduleTests
         IEnumerable<TopicPartition> workedOn =
             _consumers.Where(consumer => consumer.IsMember).SelectMany(consumer => consumer.Positions.Keys);
         Assert.Equal(workedOn.Order(), workedOn.Distinct().Order());
-        GroupDescription? group = _bench.Groups.DescribeGroup("g");
+        GroupMetadata? group = _bench.Groups.DescribeGroup("g");
         Assert.True(group is null || group.Generation >= _generation, "the generation went back");
         _generation = group?.Generation ?? 0;
         foreach (GroupPartitionDescription partition in group?.Partitions ?? [])
@@ -234,7 +234,7 @@ public sealed class GroupScheduleTests
 
         ScheduleConsumer[] members = [.. Awake];
         Assert.All(members, member => Assert.True(member.IsMember));
-        GroupDescription? group = _bench.Groups.DescribeGroup("g");
+        GroupMetadata? group = _bench.Groups.DescribeGroup("g");
         Assert.NotEqual(GroupPhase.Rebalancing, group?.Phase);
         Assert.Equal(members.Length, group?.Members.Count ?? 0);
         foreach ((string name, TopicShape shape) in _bench.Topics.All)

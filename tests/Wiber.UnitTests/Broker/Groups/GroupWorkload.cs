@@ -174,7 +174,7 @@ internal sealed class GroupWorkload(TestLog log, int seed)
 
     private PartitionOffset At(MessageBroker leader, string topic, TopicPartition partition)
     {
-        IReadOnlyList<PartitionDescription> partitions = leader.FindTopic(topic)?.Partitions ?? [];
+        IReadOnlyList<PartitionMetadata> partitions = leader.FindTopic(topic)?.Partitions ?? [];
         long end = partition.Partition < partitions.Count ? partitions[partition.Partition].EndOffset : 3;
         return new PartitionOffset(
             partition, _random.NextInt64(-1, end + 2), _random.Next(3) == 0 ? $"note ✓ {_random.Next()}" : "");

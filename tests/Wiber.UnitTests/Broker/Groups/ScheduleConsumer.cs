@@ -44,13 +44,13 @@ internal sealed class ScheduleConsumer(GroupBench bench, string name, string[] t
         }
 
         MemberAssignment assignment = bench.Groups.FindAssignment("g", Name)!;
-        IReadOnlyList<AssignedPartition> assigned = assignment.Partitions;
+        IReadOnlyList<MemberPartition> assigned = assignment.Partitions;
         foreach (TopicPartition gone in Positions.Keys.Except(assigned.Select(each => each.Partition)).ToArray())
         {
             Positions.Remove(gone);
         }
 
-        foreach (AssignedPartition added in assigned.Where(each => !each.IsRevoking))
+        foreach (MemberPartition added in assigned.Where(each => !each.IsRevoking))
         {
             Positions.TryAdd(added.Partition, added.Committed?.Offset ?? 0);
         }

@@ -1,6 +1,7 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.Protocol.Api.Groups;
 using Wiber.UnitTests.Broker.Groups;
 
 namespace Wiber.UnitTests.Broker.Jobs;

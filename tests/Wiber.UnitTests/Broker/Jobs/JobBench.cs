@@ -28,7 +28,7 @@ internal sealed class JobBench : IDisposable
 
     public ModelNode Node { get; }
 
-    public TopicDescription Topic => Node.Broker.FindTopic(ModelWorld.Topic)!;
+    public TopicMetadata Topic => Node.Broker.FindTopic(ModelWorld.Topic)!;
 
     public QueueCounts Counts => Node.Broker.Groups.DescribeGroup(ModelWorld.Queue)!.Jobs!;
 

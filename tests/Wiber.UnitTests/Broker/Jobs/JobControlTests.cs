@@ -4,6 +4,7 @@ using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Jobs.Rows;
 using Wiber.Node.Broker.Model;
+using Wiber.Protocol.Api.Groups;
 
 namespace Wiber.UnitTests.Broker.Jobs;
 

@@ -65,7 +65,7 @@ public sealed class QueueTests
         Assert.True(Apply(ScanOf(0)));
         Assert.True(Apply(second));
 
-        LeasedJob job = Assert.Single(_queue.Send(_queue.Command("a") with { Max = 2 }).Jobs);
+        LeaseItem job = Assert.Single(_queue.Send(_queue.Command("a") with { Max = 2 }).Jobs);
         Assert.Equal((_queue.Partition, 1L), (job.Id.Partition, _queue.Counts.Waiting));
     }
 
@@ -133,7 +133,7 @@ public sealed class QueueTests
         _queue.Crash("b");
 
         _queue.Join("c");
-        LeasedJob[] all = [.. _queue.Send(_queue.Command("c") with { Max = 10, IsolatesSuspects = false }).Jobs];
+        LeaseItem[] all = [.. _queue.Send(_queue.Command("c") with { Max = 10, IsolatesSuspects = false }).Jobs];
         Assert.Equal([1, 0], all.Select(job => job.Attempts));
     }
 

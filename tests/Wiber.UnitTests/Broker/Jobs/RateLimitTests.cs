@@ -1,4 +1,4 @@
-using Wiber.Client.Api.Groups;
+using Wiber.Protocol.Api.Groups;
 using Wiber.UnitTests.Broker.Jobs.Model;
 
 namespace Wiber.UnitTests.Broker.Jobs;

@@ -1,8 +1,9 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Transactions;
+using Wiber.Protocol.Api.Groups;
+using Wiber.Protocol.Messages;
 using Wiber.UnitTests.Broker.Jobs.Model;
 
 namespace Wiber.UnitTests.Broker.Jobs;

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text;
-using Wiber.Client;
 using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -8,6 +7,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.StateStore;
 using Wiber.UnitTests.Broker.Topics;
 
@@ -126,9 +126,9 @@ public sealed class BatchReadTests
                 _broker.Apply(workload.Append(_broker));
             }
 
-            foreach (TopicDescription topic in _broker.ListTopics())
+            foreach (TopicMetadata topic in _broker.ListTopics())
             {
-                foreach (PartitionDescription partition in topic.Partitions)
+                foreach (PartitionMetadata partition in topic.Partitions)
                 {
                     IReadOnlyList<StoredBatch> batches = Compare(topic.Name, partition, random);
                     marks.Stored += batches.Count(batch => !batch.Place.Stored.IsEmpty);
@@ -141,7 +141,7 @@ public sealed class BatchReadTests
         Assert.True(marks is { Stored: > 100, Removed: > 100, Partitions: > 100 }, $"the entries were too tame: {marks}");
     }
 
-    private IReadOnlyList<StoredBatch> Compare(string topic, PartitionDescription partition, Random random)
+    private IReadOnlyList<StoredBatch> Compare(string topic, PartitionMetadata partition, Random random)
     {
         long from = random.NextInt64(partition.EndOffset + 1);
         int bytesMax = random.Next(1, 5000);

@@ -1,4 +1,3 @@
-using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
@@ -6,6 +5,7 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Reading;
@@ -83,7 +83,7 @@ public sealed class FilteredWaitTests
     private static TopicRead Query(string field)
     {
         byte[] value = "ana"u8.ToArray();
-        MessageFilter filter = field switch
+        ReadFilter filter = field switch
         {
             "recipient" => new() { Recipient = value },
             "key" => new() { Key = value },

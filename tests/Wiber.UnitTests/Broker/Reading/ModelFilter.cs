@@ -1,7 +1,7 @@
 using System.Text;
 using Wiber.Client.Messages;
-using Wiber.Client.Text;
 using Wiber.Node.Broker.Reading;
+using Wiber.Protocol.Text;
 
 namespace Wiber.UnitTests.Broker.Reading;
 
@@ -34,7 +34,7 @@ internal sealed record ModelFilter
         && (FromUs is null || message.TimestampUs >= FromUs)
         && (UntilUs is null || message.TimestampUs < UntilUs);
 
-    public MessageFilter ToFilter() => new()
+    public ReadFilter ToFilter() => new()
     {
         Sender = Bytes(Sender),
         Recipient = Bytes(Recipient),

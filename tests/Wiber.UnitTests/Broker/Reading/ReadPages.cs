@@ -9,7 +9,7 @@ internal static class ReadPages
     private const int PagesMax = 100_000;
 
     /// <summary>Everything from the start on, with a cursor that travels as text.</summary>
-    public static string[] ReadAll(this MessageBroker broker, MessageFilter filter, int pageMessages, int? partition = null)
+    public static string[] ReadAll(this MessageBroker broker, ReadFilter filter, int pageMessages, int? partition = null)
     {
         var all = new List<string>();
         TopicCursor next = TopicCursor.Start;
@@ -33,7 +33,7 @@ internal static class ReadPages
     }
 
     /// <summary>Everything from the end on backwards, in the order of the log.</summary>
-    public static string[] ReadAllBack(this MessageBroker broker, MessageFilter filter, int pageMessages, int? partition = null)
+    public static string[] ReadAllBack(this MessageBroker broker, ReadFilter filter, int pageMessages, int? partition = null)
     {
         var pages = new List<string[]>();
         LogPlace before = LogPlace.End;
@@ -55,7 +55,7 @@ internal static class ReadPages
         throw new InvalidOperationException("the pages have no end");
     }
 
-    public static TopicRead To(MessageFilter filter, int messagesMax, int? partition = null) => new()
+    public static TopicRead To(ReadFilter filter, int messagesMax, int? partition = null) => new()
     {
         Topic = FilterModel.Topic,
         Partition = partition,

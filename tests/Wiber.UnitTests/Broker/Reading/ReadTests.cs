@@ -27,7 +27,7 @@ public sealed class ReadTests
     {
         RandomWorkload.Append(_log, seed: 2, entries: 2000);
         _broker.ApplyAll(_log);
-        foreach (TopicDescription topic in _broker.ListTopics())
+        foreach (TopicMetadata topic in _broker.ListTopics())
         {
             long end = topic.Partitions[0].EndOffset;
             string[] all = _broker.Read(topic.Name, 0, 0, BrokerLimits.ReadMessagesMax, int.MaxValue).Payloads();

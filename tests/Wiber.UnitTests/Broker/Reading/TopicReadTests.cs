@@ -53,10 +53,10 @@ public sealed class TopicReadTests
     public void Small_pages_are_the_same_as_large_ones()
     {
         Publish(2_000);
-        Assert.Equal(Expect(new ModelFilter()), _broker.ReadAll(MessageFilter.None, 1));
-        Assert.Equal(Expect(new ModelFilter()), _broker.ReadAllBack(MessageFilter.None, 1));
-        Assert.Equal(Expect(new ModelFilter()), _broker.ReadAll(MessageFilter.None, 10_000));
-        Assert.Equal(Expect(new ModelFilter()), _broker.ReadAllBack(MessageFilter.None, 10_000));
+        Assert.Equal(Expect(new ModelFilter()), _broker.ReadAll(ReadFilter.None, 1));
+        Assert.Equal(Expect(new ModelFilter()), _broker.ReadAllBack(ReadFilter.None, 1));
+        Assert.Equal(Expect(new ModelFilter()), _broker.ReadAll(ReadFilter.None, 10_000));
+        Assert.Equal(Expect(new ModelFilter()), _broker.ReadAllBack(ReadFilter.None, 10_000));
     }
 
     [Theory]
@@ -98,7 +98,7 @@ public sealed class TopicReadTests
         }
 
         AssertAllReads();
-        TopicReadResult result = _broker.Read(ReadPages.To(MessageFilter.None, 10, partition: 2), TopicCursor.Start);
+        TopicReadResult result = _broker.Read(ReadPages.To(ReadFilter.None, 10, partition: 2), TopicCursor.Start);
         Assert.Empty(result.Messages);
         Assert.True(result.IsComplete);
         Assert.Equal(result.Bounds.EndOffset, result.Next[2]);
@@ -113,8 +113,8 @@ public sealed class TopicReadTests
         _broker.Apply(_log.AppendTopic(FilterModel.Topic, TopicConfig.Default with { Partitions = 2 }));
         _broker.Apply(_log.AppendBatch(FilterModel.Topic, 1, 0, 0, new TestMessage("new")));
 
-        Assert.Single(_broker.ReadAll(MessageFilter.None, 10));
-        Assert.Single(_broker.ReadAllBack(MessageFilter.None, 10));
+        Assert.Single(_broker.ReadAll(ReadFilter.None, 10));
+        Assert.Single(_broker.ReadAllBack(ReadFilter.None, 10));
         Assert.All(oldIds, id => Assert.Empty(_broker.ReadAll(new ModelFilter { Id = id }.ToFilter(), 10)));
     }
 
@@ -122,12 +122,12 @@ public sealed class TopicReadTests
     public void A_cursor_reads_partitions_that_were_added_later_from_their_first_message()
     {
         Publish(500);
-        TopicReadResult before = _broker.Read(ReadPages.To(MessageFilter.None, 10_000), TopicCursor.Start);
+        TopicReadResult before = _broker.Read(ReadPages.To(ReadFilter.None, 10_000), TopicCursor.Start);
         _broker.Apply(
             _log.AppendCommand(new AlterTopic(FilterModel.Topic, TopicConfig.Default with { Partitions = Partitions + 1 })));
         _broker.Apply(_log.AppendBatch(FilterModel.Topic, Partitions, 0, 0, new TestMessage("in the new one")));
 
-        TopicReadResult after = _broker.Read(ReadPages.To(MessageFilter.None, 10), before.Next);
+        TopicReadResult after = _broker.Read(ReadPages.To(ReadFilter.None, 10), before.Next);
 
         Assert.Equal(["in the new one"], after.Messages.Select(message => System.Text.Encoding.UTF8.GetString(message.Open().Payload)));
         Assert.Equal(Partitions, after.Messages[0].Partition);
@@ -164,8 +164,8 @@ public sealed class TopicReadTests
         _broker.Apply(_log.AppendBatch(FilterModel.Topic, 1, 0, 0, new TestMessage("late")));
         long before = _log.EntriesRead;
 
-        Assert.Equal(2, _broker.ReadAll(MessageFilter.None, 10).Length);
-        Assert.Equal(2, _broker.ReadAllBack(MessageFilter.None, 10).Length);
+        Assert.Equal(2, _broker.ReadAll(ReadFilter.None, 10).Length);
+        Assert.Equal(2, _broker.ReadAllBack(ReadFilter.None, 10).Length);
 
         Assert.InRange(_log.EntriesRead - before, 4, _log.Count / 4);
     }
@@ -234,7 +234,7 @@ public sealed class TopicReadTests
         }
 
         _broker.Apply(_log.AppendBatch(FilterModel.Topic, 0, 0, 0, new TestMessage("needle")));
-        MessageFilter filter = new ModelFilter { Text = "NEEDLE" }.ToFilter();
+        ReadFilter filter = new ModelFilter { Text = "NEEDLE" }.ToFilter();
         TopicCursor next = TopicCursor.Start;
         var counts = new List<int>();
         for (bool isComplete = false; !isComplete;)
@@ -247,7 +247,7 @@ public sealed class TopicReadTests
         }
 
         Assert.Equal([0, 0, 0, 1], counts);
-        MessageFilter never = new ModelFilter { Text = "no such text" }.ToFilter();
+        ReadFilter never = new ModelFilter { Text = "no such text" }.ToFilter();
         LogPlace place = LogPlace.End;
         for (int calls = 0; calls < 20; calls++)
         {
@@ -293,7 +293,7 @@ public sealed class TopicReadTests
         broker.ApplyAll(_log);
         LogIndex last = broker.AppliedIndex;
         broker.Apply(_log.AppendBatch(FilterModel.Topic, 3, 0, 0, new TestMessage("first")));
-        TopicRead read = ReadPages.To(MessageFilter.None, 10, partition);
+        TopicRead read = ReadPages.To(ReadFilter.None, 10, partition);
         IReadOnlyList<PartitionState> all = StateOf(broker).Topics.Find(FilterModel.Topic)!.Partitions;
         var run = new BackwardRead(_log, store, read, partition is { } only ? [all[only]] : all, LogPlace.End, last);
 
@@ -327,7 +327,7 @@ public sealed class TopicReadTests
         }
     }
 
-    private async Task<string[]> FollowAsync(MessageFilter filter, TopicCursor next, int page, CancellationToken cancellationToken)
+    private async Task<string[]> FollowAsync(ReadFilter filter, TopicCursor next, int page, CancellationToken cancellationToken)
     {
         var read = new List<string>();
         while (true)
@@ -356,8 +356,8 @@ public sealed class TopicReadTests
         var reads = new List<string[]>();
         for (int round = 0; round < 10; round++)
         {
-            TopicReadResult last = _broker.ReadLast(ReadPages.To(MessageFilter.None, 20), LogPlace.End);
-            TopicReadResult next = _broker.Read(ReadPages.To(MessageFilter.None, 20), last.Next);
+            TopicReadResult last = _broker.ReadLast(ReadPages.To(ReadFilter.None, 20), LogPlace.End);
+            TopicReadResult next = _broker.Read(ReadPages.To(ReadFilter.None, 20), last.Next);
             reads.Add([.. last.Messages.Concat(next.Messages).Select(ModelMessage.Describe)]);
             await _broker.WaitForTopicAsync(FilterModel.Topic, next.Through, cancellationToken);
         }

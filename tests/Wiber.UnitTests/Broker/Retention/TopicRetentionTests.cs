@@ -27,7 +27,7 @@ public sealed class TopicRetentionTests
 
     public TopicRetentionTests() => _broker = TestBroker.Open(_store, _log);
 
-    private PartitionDescription Partition => _broker.FindTopic("t")!.Partitions[0];
+    private PartitionMetadata Partition => _broker.FindTopic("t")!.Partitions[0];
 
     [Theory]
     [InlineData(1)]
@@ -40,7 +40,7 @@ public sealed class TopicRetentionTests
         Assert.Equal(Messages - count, Plan().Single().FirstOffset);
         Assert.Equal(Messages - count, Retain().RemovedCount);
 
-        Assert.Equal(new PartitionDescription(0, Messages - count, Messages, count), Partition);
+        Assert.Equal(new PartitionMetadata(0, Messages - count, Messages, count), Partition);
         Assert.Equal($"{Messages - count}", _broker.Read("t", 0, 0, 1, 1000).Payloads()[0]);
         Assert.Null(_broker.PlanRetention(Expired));
     }
@@ -56,7 +56,7 @@ public sealed class TopicRetentionTests
 
         Retain();
 
-        Assert.Equal(new PartitionDescription(0, Messages - 20, Messages, 10), Partition);
+        Assert.Equal(new PartitionMetadata(0, Messages - 20, Messages, 10), Partition);
     }
 
     [Fact]
@@ -115,7 +115,7 @@ public sealed class TopicRetentionTests
 
         _broker.Apply(_log.AppendCommand(_broker.PlanRetention(ageMs => Expired(ageMs - 1_000))!));
 
-        Assert.Equal(new PartitionDescription(0, Messages, Messages, 0), Partition);
+        Assert.Equal(new PartitionMetadata(0, Messages, Messages, 0), Partition);
         Assert.Empty(_broker.Read("t", 0, 0, 10, 1000).Messages);
         Assert.Equal([Messages], _broker.Apply(_log.AppendMessages("t", new TestMessage("next"))).Offsets());
         Assert.Equal(["next"], _broker.Read("t", 0, 0, 10, 1000).Payloads());

@@ -47,8 +47,8 @@ public sealed class TrimTests
         Assert.Equal(ApplyStatus.Trimmed, outcome.Status);
         Assert.Equal(4, outcome.RemovedCount);
         Assert.Equal(new LogTrim(last.Previous, outcome.Entry.Index), _broker.Trim);
-        Assert.Equal(new PartitionDescription(0, 3, 7, 4), _broker.FindTopic("t")!.Partitions[0]);
-        Assert.Equal(new PartitionDescription(0, 1, 1, 0), _broker.FindTopic("old")!.Partitions[0]);
+        Assert.Equal(new PartitionMetadata(0, 3, 7, 4), _broker.FindTopic("t")!.Partitions[0]);
+        Assert.Equal(new PartitionMetadata(0, 1, 1, 0), _broker.FindTopic("old")!.Partitions[0]);
         ReadResult read = _broker.Read("t", 0, 0, 10, 1000);
         Assert.Equal(["d", "e", "f", "g"], read.Payloads());
         Assert.Equal((3, 7, 7), (read.FirstOffset, read.NextOffset, read.EndOffset));
@@ -156,7 +156,7 @@ public sealed class TrimTests
         Publish("t", new("a", "x"), new("b"));
         Trim(_broker.AppliedIndex);
 
-        Assert.Equal(new PartitionDescription(0, 2, 2, 0), _broker.FindTopic("t")!.Partitions[0]);
+        Assert.Equal(new PartitionMetadata(0, 2, 2, 0), _broker.FindTopic("t")!.Partitions[0]);
         Assert.Equal([2, 3], Publish("t", new("c", "x"), new("d")).Offsets());
         Assert.Equal(["c", "d"], _broker.Read("t", 0, 0, 10, 1000).Payloads());
     }

@@ -269,7 +269,7 @@ public sealed class SqliteBrokerStoreTests : IDisposable
     {
         Fill();
         using SqliteBrokerStore store = open();
-        Assert.Equal(LogHash.Start, store.Load().Applied);
+        Assert.Equal(RollingHash.Start, store.Load().Applied);
         Assert.False(store.TryFindMessageId(0, "5"u8, out _));
         MessageBroker rebuilt = TestBroker.Open(store, _log);
         rebuilt.ApplyAll(_log);

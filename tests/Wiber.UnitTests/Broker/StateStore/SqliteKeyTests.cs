@@ -49,7 +49,7 @@ public sealed class SqliteKeyTests : IDisposable
         KeyHash[] keys =
         [
             .. Enumerable.Range(0, 40_000).Select(
-                each => new KeyHash(each % 2, (ulong)_random.NextInt64() >> (5 * (each % 7)), LogHash.Mix(0, (ulong)each))),
+                each => new KeyHash(each % 2, (ulong)_random.NextInt64() >> (5 * (each % 7)), RollingHash.Mix(0, (ulong)each))),
         ];
         for (int round = 0; round < 30; round++)
         {

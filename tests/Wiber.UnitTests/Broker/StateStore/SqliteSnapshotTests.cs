@@ -95,21 +95,21 @@ public sealed class SqliteSnapshotTests : IDisposable
     [InlineData("DROP TABLE meta", "no such table: meta")]
     public void A_copy_that_does_not_belong_here_is_refused(string sql, string problem)
     {
-        LogHash applied = SnapshotHeader.Read(new MemoryStream(Snapshot(out _))).Applied;
+        RollingHash applied = SnapshotHeader.Read(new MemoryStream(Snapshot(out _))).Applied;
         AssertRefused(Rebuild(Copy("n1", sql), applied), problem);
     }
 
     [Fact]
     public void A_copy_that_is_no_database_is_refused()
     {
-        LogHash applied = SnapshotHeader.Read(new MemoryStream(Snapshot(out _))).Applied;
+        RollingHash applied = SnapshotHeader.Read(new MemoryStream(Snapshot(out _))).Applied;
         AssertRefused(Rebuild([.. Enumerable.Repeat((byte)7, 8192)], applied), "not a database");
     }
 
     [Fact]
     public void A_copy_with_damaged_pages_is_refused()
     {
-        LogHash applied = SnapshotHeader.Read(new MemoryStream(Snapshot(out _))).Applied;
+        RollingHash applied = SnapshotHeader.Read(new MemoryStream(Snapshot(out _))).Applied;
         byte[] content = Copy("n1", "SELECT 1");
         content.AsSpan(content.Length / 2).Fill(0xee);
         AssertRefused(Rebuild(content, applied), "the snapshot cannot be used");
@@ -371,7 +371,7 @@ public sealed class SqliteSnapshotTests : IDisposable
     }
 
     /// <summary>Puts a right header in front of any content.</summary>
-    private static byte[] Rebuild(byte[] content, LogHash applied)
+    private static byte[] Rebuild(byte[] content, RollingHash applied)
     {
         using var copy = new MemoryBrokerSnapshot(applied, content);
         byte[] snapshot = [.. new byte[SnapshotHeader.Bytes], .. content];

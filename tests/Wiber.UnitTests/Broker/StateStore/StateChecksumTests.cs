@@ -164,7 +164,7 @@ public sealed class StateChecksumTests : IDisposable
             File.WriteAllBytes(FilePath, crashes[file].File);
             File.WriteAllBytes(FilePath + "-wal", crashes[wal].Wal);
             using SqliteBrokerStore store = Open();
-            return store.Load().Applied != LogHash.Start;
+            return store.Load().Applied != RollingHash.Start;
         }
 
         Assert.Equal((true, true, false, false), (IsKept(1, 1), IsKept(2, 1), IsKept(0, 1), IsKept(2, 0)));
@@ -225,7 +225,7 @@ public sealed class StateChecksumTests : IDisposable
         FlipTopicName();
 
         var failure = Assert.Throws<InvalidSnapshotException>(
-            () => SqliteAdoption.Adopt(FilePath, "wiber", LogHash.Start, new BrokerStoreIdentity("wiber", "n2")));
+            () => SqliteAdoption.Adopt(FilePath, "wiber", RollingHash.Start, new BrokerStoreIdentity("wiber", "n2")));
 
         Assert.Matches("corrupt|malformed", failure.Message);
     }

@@ -54,7 +54,7 @@ internal sealed class TopicModel
         Assert.Equal(_topics.Keys.Order(), broker.ListTopics().Select(topic => topic.Name).Order());
         foreach ((string name, Topic topic) in _topics)
         {
-            TopicDescription description = broker.FindTopic(name)!;
+            TopicMetadata description = broker.FindTopic(name)!;
             Assert.Equal(topic.Number, description.Number);
             Assert.Equal(topic.Partitions.Count, description.Partitions.Count);
             for (int partition = 0; partition < topic.Partitions.Count; partition++)
@@ -64,11 +64,11 @@ internal sealed class TopicModel
         }
     }
 
-    private static void Compare(MessageBroker broker, string name, Partition expected, PartitionDescription actual)
+    private static void Compare(MessageBroker broker, string name, Partition expected, PartitionMetadata actual)
     {
         Message[] messages = [.. expected.Readable];
         Assert.Equal(
-            new PartitionDescription(actual.Partition, expected.FirstOffset, expected.Messages.Count, messages.Length), actual);
+            new PartitionMetadata(actual.Partition, expected.FirstOffset, expected.Messages.Count, messages.Length), actual);
         ReadResult all = broker.Read(name, actual.Partition, 0, BrokerLimits.ReadMessagesMax, int.MaxValue);
         Assert.Equal(messages.Select(each => each.Offset), all.Messages.Select(each => each.Offset));
         Assert.Equal(messages.Select(each => each.Payload), all.Payloads());

@@ -1,3 +1,4 @@
+using Wiber.Client.Api;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -6,7 +7,6 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;
-using WiberErrorCodes = Wiber.Client.Api.WiberErrorCodes;
 
 namespace Wiber.UnitTests.Broker.Topics;
 
@@ -53,9 +53,9 @@ public sealed class TopicTests
 
         Assert.Equal(ApplyStatus.TopicCreated, outcome.Status);
         Assert.Equal("t", outcome.Topic);
-        TopicDescription topic = outcome.TopicDescription!;
+        TopicMetadata topic = outcome.TopicDescription!;
         Assert.Equal((0, "t", Config), (topic.Number, topic.Name, topic.Config));
-        PartitionDescription[] partitions = [new(0, 0, 0, 0), new(1, 0, 0, 0), new(2, 0, 0, 0)];
+        PartitionMetadata[] partitions = [new(0, 0, 0, 0), new(1, 0, 0, 0), new(2, 0, 0, 0)];
         Assert.Equal(partitions, topic.Partitions);
         Assert.Equal(partitions, _broker.FindTopic("t")!.Partitions);
         Assert.Equal(ReadStatus.Found, _broker.Read("t", 2, 0, 1, 1).Status);
@@ -183,7 +183,7 @@ public sealed class TopicTests
         Checkpoint(isStoredBetween);
         Create("t");
         Assert.Equal(1, _broker.FindTopic("t")!.Number);
-        Assert.Equal(new PartitionDescription(0, 0, 0, 0), Assert.Single(_broker.FindTopic("t")!.Partitions));
+        Assert.Equal(new PartitionMetadata(0, 0, 0, 0), Assert.Single(_broker.FindTopic("t")!.Partitions));
 
         MessageBroker restarted = Restart();
         foreach (MessageBroker broker in (MessageBroker[])[_broker, restarted])

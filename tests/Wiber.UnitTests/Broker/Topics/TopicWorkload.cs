@@ -24,7 +24,7 @@ internal sealed class TopicWorkload(TestLog log, int seed)
     public LogEntry Append(MessageBroker leader)
     {
         string name = Names[_random.Next(Names.Length)];
-        TopicDescription? topic = leader.FindTopic(name);
+        TopicMetadata? topic = leader.FindTopic(name);
         switch (_random.Next(60))
         {
             case 0:
@@ -60,20 +60,20 @@ internal sealed class TopicWorkload(TestLog log, int seed)
         return _late.Count > 1 && _random.Next(2) == 0 ? _late.Dequeue() : _random.Next(3) == 0 ? _late.Peek() : command;
     }
 
-    private static TrimPartitions Beginning(TopicDescription topic, PartitionDescription partition, long offset) =>
+    private static TrimPartitions Beginning(TopicMetadata topic, PartitionMetadata partition, long offset) =>
         new([new PartitionBeginning(topic.Number, partition.Partition, offset)]);
 
-    private TrimPartitions RandomBeginning(TopicDescription topic)
+    private TrimPartitions RandomBeginning(TopicMetadata topic)
     {
-        PartitionDescription partition = topic.Partitions[_random.Next(topic.Partitions.Count)];
+        PartitionMetadata partition = topic.Partitions[_random.Next(topic.Partitions.Count)];
         return Beginning(topic, partition, _random.NextInt64(partition.FirstOffset, partition.EndOffset + 2));
     }
 
-    private DeleteMessage RandomDelete(TopicDescription topic)
+    private DeleteMessage RandomDelete(TopicMetadata topic)
     {
         // Often among the first, so that runs of holes come about.
         int partition = _random.Next(topic.Partitions.Count + (_random.Next(20) == 0 ? 1 : 0));
-        PartitionDescription of = topic.Partitions[Math.Min(partition, topic.Partitions.Count - 1)];
+        PartitionMetadata of = topic.Partitions[Math.Min(partition, topic.Partitions.Count - 1)];
         long end = _random.Next(2) == 0 ? of.EndOffset + 1 : Math.Min(of.FirstOffset + 10, of.EndOffset + 1);
         return new DeleteMessage(topic.Number, partition, _random.NextInt64(of.FirstOffset, end));
     }
@@ -90,10 +90,10 @@ internal sealed class TopicWorkload(TestLog log, int seed)
     private LogIndex RandomIndex(MessageBroker leader) =>
         new((ulong)_random.NextInt64((long)leader.Trim.LastRemoved.Value, (long)leader.AppliedIndex.Value + 1));
 
-    private LogEntry AppendMessages(string name, TopicDescription? topic) =>
+    private LogEntry AppendMessages(string name, TopicMetadata? topic) =>
         log.AppendBatch(name, RandomPartition(topic), 0, 0, RandomMessages());
 
-    private LogEntry AppendProduced(string name, TopicDescription? topic)
+    private LogEntry AppendProduced(string name, TopicMetadata? topic)
     {
         int partitions = topic?.Partitions.Count ?? 1;
         int partition = RandomPartition(topic);
@@ -107,7 +107,7 @@ internal sealed class TopicWorkload(TestLog log, int seed)
     private LogEntry Append(Produced batch) => log.AppendPart(
         batch.Topic, batch.Partition, batch.ChosenOutOf, batch.Producer, batch.Sequence, batch.Messages);
 
-    private int RandomPartition(TopicDescription? topic)
+    private int RandomPartition(TopicMetadata? topic)
     {
         int partitions = topic?.Partitions.Count ?? 1;
         return _random.Next(partitions + (_random.Next(10) == 0 ? 1 : 0));

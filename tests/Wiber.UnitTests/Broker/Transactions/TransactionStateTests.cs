@@ -1,5 +1,4 @@
 using System.Text;
-using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups;
@@ -11,6 +10,7 @@ using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Clock;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Messages;
 using Wiber.Simulation.StateStore;
 
 namespace Wiber.UnitTests.Broker.Transactions;
@@ -229,7 +229,7 @@ public sealed class TransactionStateTests
         Assert.Equal(expected, Payloads(_broker.Read(all, TopicCursor.Start)));
         Assert.Equal(expected, Payloads(_broker.ReadLast(all, LogPlace.End)));
         Assert.Equal(["before"], ReadKey("k"));
-        Assert.Empty(_broker.Read(all with { Filter = new MessageFilter { Id = "id"u8.ToArray() } }, TopicCursor.Start).Messages);
+        Assert.Empty(_broker.Read(all with { Filter = new ReadFilter { Id = "id"u8.ToArray() } }, TopicCursor.Start).Messages);
         Assert.Null(_broker.FindMessage("t", 0, 1));
         Assert.Equal(expected.Length, _broker.FindTopic("t")!.Partitions[0].MessageCount);
         Assert.Equal(expected.Length, _broker.ScanJobs("queue", new TopicBacklog("t", 0, [0], 0), 100)!.Runs.Sum(run => run.Count));
@@ -258,7 +258,7 @@ public sealed class TransactionStateTests
     private string[] Read() => _broker.Read("t", 0, 0, 100, 10_000).Payloads();
 
     private string[] ReadKey(string key) => Payloads(_broker.ReadLast(
-        new TopicRead { Topic = "t", MessagesMax = 1, BytesMax = 1, Filter = new MessageFilter { Key = Encoding.UTF8.GetBytes(key) } },
+        new TopicRead { Topic = "t", MessagesMax = 1, BytesMax = 1, Filter = new ReadFilter { Key = Encoding.UTF8.GetBytes(key) } },
         LogPlace.End));
 
     private void Restart()

@@ -1,6 +1,7 @@
+using Wiber.Admin.Diagnostics.Alerts;
 using Wiber.Client.Api;
 using Wiber.Client.Diagnostics;
-using Wiber.Client.Diagnostics.Alerts;
+using Wiber.Client.Problems;
 
 namespace Wiber.UnitTests.Client.Alerts;
 

@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
+using Wiber.Admin.Diagnostics.Alerts;
 using Wiber.Client.Consuming;
 using Wiber.Client.Diagnostics;
-using Wiber.Client.Diagnostics.Alerts;
+using Wiber.Client.Problems;
 using Wiber.Testing;
 using Wiber.UnitTests.Client.Consuming;
 using Wiber.UnitTests.Client.Failover;

@@ -3,6 +3,8 @@ using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Client.Api;

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Wiber.Client.Api;
+using Wiber.Protocol.Api;
 
 namespace Wiber.UnitTests.Client.Api;
 

@@ -1,6 +1,8 @@
 using System.Runtime.Versioning;
 using System.Text;
+using Wiber.Admin.Configuration;
 using Wiber.Client.Configuration;
+using Wiber.Protocol.Configuration;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Configuration;

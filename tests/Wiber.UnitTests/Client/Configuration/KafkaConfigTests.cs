@@ -1,4 +1,6 @@
+using Wiber.Admin.Configuration;
 using Wiber.Client.Configuration;
+using Wiber.Protocol.Configuration;
 
 namespace Wiber.UnitTests.Client.Configuration;
 

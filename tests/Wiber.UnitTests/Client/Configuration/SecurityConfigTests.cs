@@ -1,3 +1,4 @@
+using Wiber.Admin.Configuration;
 using Wiber.Client.Configuration;
 
 namespace Wiber.UnitTests.Client.Configuration;

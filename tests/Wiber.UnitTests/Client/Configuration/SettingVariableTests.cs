@@ -1,5 +1,7 @@
 using System.Diagnostics;
+using Wiber.Admin.Configuration;
 using Wiber.Client.Configuration;
+using Wiber.Protocol.Configuration;
 
 namespace Wiber.UnitTests.Client.Configuration;
 

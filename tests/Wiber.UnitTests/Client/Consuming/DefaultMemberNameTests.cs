@@ -1,5 +1,5 @@
 using Wiber.Client.Consuming;
-using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.UnitTests.Client.Consuming;
 

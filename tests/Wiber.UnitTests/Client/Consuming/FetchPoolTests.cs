@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Client.Reading;
+using Wiber.Protocol.Api;
 using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Consuming;

@@ -9,6 +9,7 @@ using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
+using Wiber.Protocol.Api.Groups;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.OpenApi;
 

@@ -4,6 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Security;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 using Wiber.Tui.Handlers;
 using Wiber.UnitTests.Api.Jobs;

@@ -6,6 +6,8 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Api.Groups;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Jobs;
 using Wiber.UnitTests.Api.OpenApi;

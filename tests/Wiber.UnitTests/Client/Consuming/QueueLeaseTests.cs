@@ -6,6 +6,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Protocol.Api;
 using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Consuming;

@@ -1,7 +1,7 @@
+using Wiber.Admin.Members;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Lifecycle;
-using Wiber.Client.Members;
 
 namespace Wiber.UnitTests.Client.Failover;
 

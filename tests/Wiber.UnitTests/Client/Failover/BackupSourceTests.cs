@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
+using Wiber.Admin;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Backups;
+using Wiber.Platform.Backups;
 using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;

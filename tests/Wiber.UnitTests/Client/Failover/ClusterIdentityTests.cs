@@ -6,6 +6,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Transport;
 using Wiber.Node.Api.Publishing;
+using Wiber.Protocol.Transport;
 using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;

@@ -3,8 +3,8 @@ using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Wiber.Client.Messages;
-using Wiber.Client.Security;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.UnitTests.Client.Failover;
 

@@ -1,11 +1,11 @@
 using System.IO.Pipelines;
 using System.Text;
 using Microsoft.AspNetCore.Http;
+using Wiber.Admin.Logs;
+using Wiber.Admin.Mirroring;
 using Wiber.Client;
-using Wiber.Client.Api;
-using Wiber.Client.Logs;
-using Wiber.Client.Mirroring;
-using Wiber.Client.Transport;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Transport;
 using Wiber.UnitTests.Client.Policy;
 
 namespace Wiber.UnitTests.Client.Failover;

@@ -2,10 +2,11 @@ using System.Buffers;
 using Microsoft.AspNetCore.Http.Features;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 using Wiber.Client.Transport;
 using Wiber.Client.Transport.Policy;
+using Wiber.Protocol.Messages;
+using Wiber.Protocol.Transport;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Failover;

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Processes;
 using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;

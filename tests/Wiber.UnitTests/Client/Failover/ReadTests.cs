@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http;
+using Wiber.Admin.Mirroring;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Mirroring;
 using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
@@ -128,7 +128,7 @@ public sealed class ReadTests
         await using FakeApiNode node = await FakeApiNode.StartAsync((context, _) => ServeAsync(context, end: 1, from: Math.Min(polls++, 1)));
         using var client = new WiberClient([node.Uri], new WiberClientOptions { AttemptTimeout = TimeSpan.FromMinutes(1) });
         var side = new MirroredCluster(new MirrorSide(client, IsKafka: false), "c");
-        var topic = new TopicState(new() { Topic = "t", Partitions = [], Acks = "all" }, new TopicIdentity("c", null, null, false));
+        var topic = new MirrorTopicState(new() { Topic = "t", Partitions = [], Acks = "all" }, new TopicIdentity("c", null, null, false));
         var pair = new PartitionPair(new MirrorContext(side, side, new MirrorOptions()), topic, topic, partition: 0);
         var reader = new SourceReader(pair, new MirrorCheckpoint { Source = topic.Identity, Tag = "a" }, isFollowing: true);
 

@@ -1,6 +1,7 @@
+using Wiber.Admin.Security;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.Client.Security;
+using Wiber.Platform.Security;
 using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;

@@ -2,8 +2,9 @@ using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
-using Wiber.Client.Transport;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Transport;
 using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;

@@ -1,8 +1,9 @@
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Diagnostics.Alerts;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
-using Wiber.Client.Diagnostics.Alerts;
-using Wiber.Client.Transport;
+using Wiber.Client.Problems;
+using Wiber.Protocol.Transport;
 using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;

@@ -1,9 +1,9 @@
 using System.Text.Json.Serialization;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Hosting;
-using Wiber.Client.Processes;
 
 namespace Wiber.UnitTests.Client.Hosting;
 

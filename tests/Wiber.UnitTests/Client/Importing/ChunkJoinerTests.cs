@@ -1,6 +1,7 @@
 using System.Text;
+using Wiber.Admin.Importing;
 using Wiber.Client.Api;
-using Wiber.Client.Importing;
+using Wiber.Protocol.Api;
 
 namespace Wiber.UnitTests.Client.Importing;
 

@@ -1,6 +1,6 @@
 using System.Text;
+using Wiber.Admin.Importing;
 using Wiber.Client.Api;
-using Wiber.Client.Importing;
 using Wiber.Client.Messages;
 
 namespace Wiber.UnitTests.Client.Importing;

@@ -1,6 +1,6 @@
 using System.IO.Pipelines;
 using System.Text;
-using Wiber.Client.Importing;
+using Wiber.Admin.Importing;
 
 namespace Wiber.UnitTests.Client.Importing;
 

@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
 using System.Text;
+using Wiber.Admin.Importing;
 using Wiber.Client.Api;
-using Wiber.Client.Importing;
 
 namespace Wiber.UnitTests.Client.Importing;
 

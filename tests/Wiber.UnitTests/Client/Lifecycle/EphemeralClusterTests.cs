@@ -1,5 +1,6 @@
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
 using Wiber.Node.Host;
 
 namespace Wiber.UnitTests.Client.Lifecycle;

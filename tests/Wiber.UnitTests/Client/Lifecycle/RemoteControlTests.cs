@@ -1,11 +1,13 @@
 using System.Net;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Logs;
+using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
-using Wiber.Client.Logs;
-using Wiber.Client.Processes;
 using Wiber.Client.Security;
+using Wiber.Protocol.Processes;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Api.Security;
 using Wiber.UnitTests.Client.Failover;

@@ -1,3 +1,4 @@
+using Wiber.Admin.Lifecycle;
 using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Lifecycle;

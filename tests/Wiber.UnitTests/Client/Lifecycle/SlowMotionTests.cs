@@ -1,7 +1,7 @@
-using Wiber.Client;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
-using Wiber.Client.Processes;
+using Wiber.Platform;
 
 namespace Wiber.UnitTests.Client.Lifecycle;
 

@@ -1,7 +1,9 @@
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Processes;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
-using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.UnitTests.Client.Lifecycle;
 

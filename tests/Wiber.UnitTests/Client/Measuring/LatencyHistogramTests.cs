@@ -1,4 +1,4 @@
-using Wiber.Client.Measuring;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.UnitTests.Client.Measuring;
 

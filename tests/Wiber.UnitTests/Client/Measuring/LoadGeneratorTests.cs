@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Wiber.Client.Measuring;
+using Wiber.Admin.Measuring;
 
 namespace Wiber.UnitTests.Client.Measuring;
 

@@ -22,7 +22,7 @@ public sealed class PendingRequestTests
     [InlineData("a TLS session ticket is unread while an upload is stuck", false, 0, 1_000_000, true, false)]
     public void The_byte_counts_decide(string situation, bool isPipelined, int bytesPerMs, int backlog, bool hasUnread, bool survives)
     {
-        RequestKind kind = isPipelined ? RequestKind.Pipelined : RequestKind.Failover;
+        PendingKind kind = isPipelined ? PendingKind.Pipelined : PendingKind.Failover;
         var request = new PendingRequest(_policy.Links, kind, Write, Node, _policy.Links.Resolve(Node));
 
         bool hasSurvived = Survives(request, now =>

@@ -1,5 +1,7 @@
-using Wiber.Client.Lifecycle;
+using Wiber.Admin.Lifecycle;
 using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.UnitTests.Client.Processes;
 

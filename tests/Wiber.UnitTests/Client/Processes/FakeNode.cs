@@ -1,5 +1,6 @@
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Processes;

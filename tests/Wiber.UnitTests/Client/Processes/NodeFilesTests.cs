@@ -3,8 +3,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Processes;

@@ -1,6 +1,9 @@
 using System.Diagnostics;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 using Wiber.Testing;
 using Wiber.UnitTests.Client.Failover;
 

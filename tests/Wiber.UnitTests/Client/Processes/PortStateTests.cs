@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Wiber.Client.Processes;
+using Wiber.Platform.Processes;
 
 namespace Wiber.UnitTests.Client.Processes;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Processes;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Processes;

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
-using Wiber.Client.Processes;
+using Wiber.Admin.Processes;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.UnitTests.Client.Processes;
 

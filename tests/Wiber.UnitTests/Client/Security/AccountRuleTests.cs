@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Wiber.Client.Configuration;
-using Wiber.Client.Security.Accounts;
+using Wiber.Platform.Security.Accounts;
 
 namespace Wiber.UnitTests.Client.Security;
 

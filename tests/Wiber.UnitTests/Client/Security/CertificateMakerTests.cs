@@ -1,7 +1,10 @@
 using System.Net.Security;
 using System.Runtime.Versioning;
 using System.Security.Cryptography.X509Certificates;
+using Wiber.Admin.Security;
 using Wiber.Client.Security;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Security;

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Wiber.Client.Security;
+using Wiber.Platform.Security;
 
 namespace Wiber.UnitTests.Client.Security;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
-using Wiber.Client.Security.Accounts;
+using Wiber.Platform.Security.Accounts;
 
 namespace Wiber.UnitTests.Client.Security;
 

@@ -1,6 +1,8 @@
+using Wiber.Admin.Security;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
+using Wiber.Platform.Security;
 using Wiber.UnitTests.Api.Security;
 
 namespace Wiber.UnitTests.Client.Security;

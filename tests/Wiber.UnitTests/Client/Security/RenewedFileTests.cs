@@ -1,11 +1,14 @@
 using System.Net.WebSockets;
 using Microsoft.AspNetCore.Http;
+using Wiber.Admin.Security;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
-using Wiber.Client.Files;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
+using Wiber.Platform.Files;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 using Wiber.UnitTests.Api.Security;
 using Wiber.UnitTests.Client.Consuming;

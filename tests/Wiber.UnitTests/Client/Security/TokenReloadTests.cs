@@ -1,6 +1,7 @@
 using System.Runtime.Versioning;
-using Wiber.Client.Files;
 using Wiber.Client.Security;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Files;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Security;

@@ -1,4 +1,6 @@
 using Wiber.Client.Security;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.UnitTests.Client.Security;
 

@@ -1,6 +1,8 @@
 using System.Runtime.Versioning;
 using Wiber.Client;
 using Wiber.Client.Security;
+using Wiber.Platform.Security;
+using Wiber.Protocol.Security;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Security;

@@ -1,12 +1,16 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Security;
+using Wiber.Admin.Setup;
 using Wiber.Client;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
-using Wiber.Client.Processes;
-using Wiber.Client.Security;
 using Wiber.Client.Setup;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 using Wiber.Tui.CommandLine;
 using Wiber.UnitTests.Tui;
 

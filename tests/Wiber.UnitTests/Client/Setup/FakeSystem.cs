@@ -1,6 +1,6 @@
 using System.Runtime.Versioning;
+using Wiber.Admin.Services;
 using Wiber.Client.Configuration;
-using Wiber.Client.Services;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Setup;

@@ -1,7 +1,7 @@
 using System.Runtime.Versioning;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Services;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
-using Wiber.Client.Services;
 using Wiber.UnitTests.Client.Processes;
 
 namespace Wiber.UnitTests.Client.Setup;

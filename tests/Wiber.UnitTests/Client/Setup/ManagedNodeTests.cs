@@ -1,9 +1,13 @@
 using System.Runtime.Versioning;
-using Wiber.Client;
+using Wiber.Admin.Lifecycle;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Services;
 using Wiber.Client.Configuration;
-using Wiber.Client.Lifecycle;
 using Wiber.Client.Processes;
-using Wiber.Client.Services;
+using Wiber.Platform;
+using Wiber.Platform.Files;
+using Wiber.Platform.Processes;
+using Wiber.Protocol.Processes;
 using Wiber.UnitTests.Api.OpenApi;
 using Wiber.UnitTests.Client.Failover;
 using Wiber.UnitTests.Client.Processes;

@@ -1,9 +1,10 @@
 using System.Runtime.Versioning;
-using Wiber.Client;
+using Wiber.Admin.Processes;
+using Wiber.Admin.Services;
+using Wiber.Admin.Setup;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
-using Wiber.Client.Services;
 using Wiber.Client.Setup;
+using Wiber.Platform;
 using Wiber.UnitTests.Client.Processes;
 
 namespace Wiber.UnitTests.Client.Setup;

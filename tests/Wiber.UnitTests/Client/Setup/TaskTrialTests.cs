@@ -1,5 +1,5 @@
-using Wiber.Client;
-using Wiber.Client.Services;
+using Wiber.Admin.Services;
+using Wiber.Platform;
 
 namespace Wiber.UnitTests.Client.Setup;
 

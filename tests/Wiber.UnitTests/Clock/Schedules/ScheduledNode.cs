@@ -81,7 +81,7 @@ internal sealed class ScheduledNode : IClockSource
         }
     }
 
-    public void Decide() => Discipline.Decide(Now, new ClusterView(IsLeading, Term, _schedule.Names));
+    public void Decide() => Discipline.Decide(Now, new ClockGroup(IsLeading, Term, _schedule.Names));
 
     private ClockAnnouncement Announce(ClockMoment now)
     {

@@ -120,7 +120,7 @@ internal sealed class MemoryDisk
         return entries;
     }
 
-    public RaftCore Start(RaftOptions options)
+    public RaftCore Start(RaftCoreOptions options)
     {
         var terms = new List<TermStart>();
         foreach (LogEntry entry in _entries)

@@ -13,10 +13,10 @@ internal sealed class RaftGroup
     public const int HeartbeatTicks = 3;
 
     private readonly List<RaftMember> _members = [];
-    private readonly Func<RaftOptions, RaftOptions>? _change;
+    private readonly Func<RaftCoreOptions, RaftCoreOptions>? _change;
     private bool _isForged;
 
-    public RaftGroup(int size, Func<RaftOptions, RaftOptions>? change = null, int seed = 1)
+    public RaftGroup(int size, Func<RaftCoreOptions, RaftCoreOptions>? change = null, int seed = 1)
     {
         Checker = new SafetyChecker(_members);
         _change = change;
@@ -47,7 +47,7 @@ internal sealed class RaftGroup
         new(Enumerable.Range(1, size).Select(number => new Member(Id(number), MemberRole.Voter, "", 0, 0)));
 
     /// <summary>A group whose members start with empty disks.</summary>
-    public static RaftGroup Of(int size, Func<RaftOptions, RaftOptions>? change = null, int seed = 1)
+    public static RaftGroup Of(int size, Func<RaftCoreOptions, RaftCoreOptions>? change = null, int seed = 1)
     {
         var group = new RaftGroup(size, change, seed);
         group._members.ForEach(member => member.Start());
@@ -55,7 +55,7 @@ internal sealed class RaftGroup
     }
 
     /// <summary>A group whose members start with empty disks and have not heard of each other.</summary>
-    public static RaftGroup Unfounded(int size, Func<RaftOptions, RaftOptions>? change = null)
+    public static RaftGroup Unfounded(int size, Func<RaftCoreOptions, RaftCoreOptions>? change = null)
     {
         var group = new RaftGroup(size, change);
         foreach (RaftMember member in group._members)
@@ -97,7 +97,7 @@ internal sealed class RaftGroup
     /// <param name="logs">The terms of the entries, for each member.</param>
     /// <param name="term">The term that all have heard of, or nothing for that of their last entry.</param>
     /// <param name="change">Changes the options of each member.</param>
-    public static RaftGroup WithFoundedLogs(ulong[][] logs, ulong? term, Func<RaftOptions, RaftOptions>? change) =>
+    public static RaftGroup WithFoundedLogs(ulong[][] logs, ulong? term, Func<RaftCoreOptions, RaftCoreOptions>? change) =>
         WithLogs([.. logs.Select(terms => TestLog.Founded(Founders(logs.Length), terms))], term, change);
 
     /// <summary>Makes a member leader: the others lose their connection to the one they follow, and it campaigns.</summary>
@@ -226,7 +226,7 @@ internal sealed class RaftGroup
         return Deliver(new Envelope(Id(from), Id(to), message));
     }
 
-    private static RaftGroup WithLogs(List<LogEntry>[] logs, ulong? term, Func<RaftOptions, RaftOptions>? change)
+    private static RaftGroup WithLogs(List<LogEntry>[] logs, ulong? term, Func<RaftCoreOptions, RaftCoreOptions>? change)
     {
         var group = new RaftGroup(logs.Length, change);
         for (int i = 0; i < logs.Length; i++)
@@ -242,7 +242,7 @@ internal sealed class RaftGroup
 
     private RaftMember AddMember(NodeId id, int seed)
     {
-        var options = new RaftOptions
+        var options = new RaftCoreOptions
         {
             Group = TestLog.Group,
             Self = id,

@@ -8,7 +8,7 @@ namespace Wiber.UnitTests.Raft.Harness;
 /// </summary>
 internal sealed class RaftMember
 {
-    private readonly RaftOptions _options;
+    private readonly RaftCoreOptions _options;
     private readonly RaftNetwork _network;
     private readonly Action<RaftMember> _observe;
     private bool _isSilent;
@@ -20,7 +20,7 @@ internal sealed class RaftMember
     private RaftCore? _core;
     private ulong _persisted;
 
-    public RaftMember(RaftOptions options, RaftNetwork network, Action<RaftMember> observe)
+    public RaftMember(RaftCoreOptions options, RaftNetwork network, Action<RaftMember> observe)
     {
         _options = options;
         _network = network;
@@ -38,7 +38,7 @@ internal sealed class RaftMember
 
     public NodeId Id => _options.Self;
 
-    public RaftOptions Options => _options;
+    public RaftCoreOptions Options => _options;
 
     public MemoryDisk Disk { get; } = new();
 

@@ -62,7 +62,7 @@ internal sealed class RandomRun
         Result = new RandomRunResult(_group.Checker.Committed.Value, reads, _group.Checker.Leaders, truncations);
     }
 
-    private static RaftOptions Narrow(RaftOptions options) => options with
+    private static RaftCoreOptions Narrow(RaftCoreOptions options) => options with
     {
         AppendBytesMax = 300,
         InflightMax = 3,

@@ -1,13 +1,15 @@
 using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Diagnostics;
 using Wiber.Client.Messages;
+using Wiber.Client.Problems;
 using Wiber.Client.Processes;
 using Wiber.Node.Host;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Messages;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;

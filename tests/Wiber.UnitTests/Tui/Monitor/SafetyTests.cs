@@ -4,7 +4,6 @@ using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;
-using KeyBinding = Wiber.Tui.Monitor.Keys.KeyBinding;
 
 namespace Wiber.UnitTests.Tui.Monitor;
 
@@ -15,7 +14,7 @@ namespace Wiber.UnitTests.Tui.Monitor;
 [Collection(MonitorScreen.Collection)]
 public sealed class SafetyTests
 {
-    private static readonly KeyBinding[] Changing = [.. KeyTable.All.Where(binding => binding.Command.ChangesCluster())];
+    private static readonly MonitorKey[] Changing = [.. KeyTable.All.Where(binding => binding.Command.ChangesCluster())];
 
     [Theory]
     [InlineData('t')]
@@ -29,7 +28,7 @@ public sealed class SafetyTests
             AssertUnchanged(Unprotected().Press(page, key));
         }
 
-        foreach (KeyBinding binding in Changing.Where(binding => binding.Command != MonitorCommand.Publish))
+        foreach (MonitorKey binding in Changing.Where(binding => binding.Command != MonitorCommand.Publish))
         {
             SampleCluster cluster = Unprotected().Press(page).Happen(new MonitorEvent.Commanded(binding.Command)).Press(':');
             AssertUnchanged(cluster);
@@ -56,7 +55,7 @@ public sealed class SafetyTests
     {
         using var screen = new MonitorScreen(cluster: SampleCluster.Running(asksFirst: false, isReadOnly: true));
         SampleCluster cluster = screen.Cluster.Down("n2").Down("n3");
-        foreach (KeyBinding binding in Changing)
+        foreach (MonitorKey binding in Changing)
         {
             cluster.Press(binding.Keys[0]).Happen(new MonitorEvent.Commanded(binding.Command));
             Assert.Null(cluster.State.Top);

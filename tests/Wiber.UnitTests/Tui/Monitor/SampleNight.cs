@@ -1,7 +1,9 @@
 using System.Text.Json;
+using Wiber.Admin.Queues;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 

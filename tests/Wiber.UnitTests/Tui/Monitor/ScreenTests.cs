@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Terminal.Gui.Input;
 using Wiber.Client.Api;
 using Wiber.Client.Diagnostics;
+using Wiber.Client.Problems;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 

@@ -62,7 +62,7 @@ public sealed class WindowTests
     public void The_menus_have_every_command_that_has_a_name()
     {
         using var screen = new MonitorScreen();
-        foreach (IGrouping<string, Wiber.Tui.Monitor.Keys.KeyBinding> section in KeyTable.Search("").GroupBy(binding => binding.Section))
+        foreach (IGrouping<string, Wiber.Tui.Monitor.Keys.MonitorKey> section in KeyTable.Search("").GroupBy(binding => binding.Section))
         {
             screen.Click($" {section.Key} ");
             Assert.All(section, binding => Assert.Contains($" {binding.Name} ", screen.Text, StringComparison.Ordinal));

@@ -1,7 +1,8 @@
 using System.Net;
 using System.Text.Json;
 using Wiber.Client.Api;
-using Wiber.Client.Transport;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Testing.Histories;
 
@@ -63,5 +64,5 @@ public sealed class NodeReader(HttpClient http, string node, Uri address, ReadCo
         return answer;
     }
 
-    private static string? CodeOf(byte[] body) => JsonSerializer.Deserialize(body, WiberJsonContext.Default.Problem)?.Code;
+    private static string? CodeOf(byte[] body) => JsonSerializer.Deserialize(body, WiberJsonContext.Default.ProblemDocument)?.Code;
 }

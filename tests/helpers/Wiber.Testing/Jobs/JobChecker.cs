@@ -7,7 +7,7 @@ public sealed class JobChecker
     private const long AcknowledgementDelayMax = 5_000_000;
 
     private readonly JobHistory _history;
-    private readonly ILookup<int, JobAttempt> _attempts;
+    private readonly ILookup<int, RecordedAttempt> _attempts;
     private readonly ILookup<int, int> _deadLetters;
     private readonly Dictionary<string, WorkerStop> _stops;
     private readonly List<JobFinding> _findings = [];
@@ -85,8 +85,8 @@ public sealed class JobChecker
     /// <summary>In a queue, only a crash may repeat a finished job. A group also repeats uncommitted work.</summary>
     private void CheckRepeats(PublishedJob job)
     {
-        IEnumerable<JobAttempt> attempts = _history.IsQueue ? _attempts[job.Number] : [];
-        foreach ((JobAttempt done, JobAttempt next) in attempts.Zip(attempts.Skip(1)))
+        IEnumerable<RecordedAttempt> attempts = _history.IsQueue ? _attempts[job.Number] : [];
+        foreach ((RecordedAttempt done, RecordedAttempt next) in attempts.Zip(attempts.Skip(1)))
         {
             bool isLostInCrash = _stops.GetValueOrDefault(done.Worker) is { IsKill: true } kill
                 && kill.Time < next.Began
@@ -101,14 +101,14 @@ public sealed class JobChecker
     /// <summary>No two attempts of one key, or of one job without a key, run at once.</summary>
     private void CheckOverlap(IEnumerable<PublishedJob> jobs)
     {
-        (PublishedJob Job, JobAttempt Attempt)[] runs =
+        (PublishedJob Job, RecordedAttempt Attempt)[] runs =
         [
             .. jobs.SelectMany(job => _attempts[job.Number], (job, attempt) => (job, attempt)).OrderBy(run => run.attempt.Began),
         ];
         for (int i = 1; i < runs.Length; i++)
         {
             // An interrupted attempt ran at least until its worker was stopped.
-            JobAttempt running = runs[i - 1].Attempt;
+            RecordedAttempt running = runs[i - 1].Attempt;
             if (runs[i].Attempt.Began < (running.Ended ?? _stops.GetValueOrDefault(running.Worker)?.Time))
             {
                 Add(JobViolation.Overlap, runs[i].Job, $"began while job {running.Job} was running on {running.Worker}");
@@ -122,7 +122,7 @@ public sealed class JobChecker
     /// </summary>
     private void CheckOrder(PublishedJob earlier, PublishedJob later)
     {
-        JobAttempt[] attempts = [.. _attempts[later.Number]];
+        RecordedAttempt[] attempts = [.. _attempts[later.Number]];
         if (attempts.Length == 0)
         {
             return;

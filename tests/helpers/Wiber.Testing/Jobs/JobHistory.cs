@@ -11,7 +11,7 @@ namespace Wiber.Testing.Jobs;
 /// <param name="IsQueue">Whether jobs were acknowledged one by one, instead of by committing offsets.</param>
 public sealed record JobHistory(
     IReadOnlyList<PublishedJob> Jobs,
-    IReadOnlyList<JobAttempt> Attempts,
+    IReadOnlyList<RecordedAttempt> Attempts,
     IReadOnlyList<WorkerStop> Stops,
     IReadOnlyList<int> DeadLetters,
     int AttemptLimit,
@@ -32,7 +32,7 @@ public sealed record PublishedJob(int Number, string? Key, long Published, long?
 public sealed record WorkerStop(string Worker, long Time, bool IsKill);
 
 /// <summary>One run of a job. <paramref name="Ended"/> is null if it was interrupted.</summary>
-public sealed record JobAttempt(string Worker, int Job, long Began, long? Ended = null, bool Succeeded = false)
+public sealed record RecordedAttempt(string Worker, int Job, long Began, long? Ended = null, bool Succeeded = false)
 {
     /// <summary>Gets whether the job itself reported a failure.</summary>
     public bool Failed => Ended is not null && !Succeeded;
@@ -42,13 +42,13 @@ public sealed record JobAttempt(string Worker, int Job, long Began, long? Ended 
     /// <c>WORKER JOB BEGAN ENDED ok|failed</c> as its last.
     /// </summary>
     /// <exception cref="FormatException">A line has neither form.</exception>
-    public static JobAttempt[] Parse(IEnumerable<string> lines) =>
+    public static RecordedAttempt[] Parse(IEnumerable<string> lines) =>
     [
         .. lines.Select(ParseLine)
             .GroupBy(each => (each.Worker, each.Job, each.Began), (_, records) => records.MaxBy(each => each.Ended)!),
     ];
 
-    private static JobAttempt ParseLine(string line) => line.Split(' ') switch
+    private static RecordedAttempt ParseLine(string line) => line.Split(' ') switch
     {
         [var worker, var job, var began] => new(worker, (int)Number(job), Number(began)),
         [var worker, var job, var began, var ended, var outcome and ("ok" or "failed")] =>

@@ -1,6 +1,9 @@
+using Wiber.Admin.Configuration;
+using Wiber.Admin.Processes;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
+using Wiber.Protocol.Api;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.Testing.Networks;
 

@@ -2,9 +2,9 @@ using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
+using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
-using Wiber.Client.Processes;
-using Wiber.Client.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Testing.Networks;
 

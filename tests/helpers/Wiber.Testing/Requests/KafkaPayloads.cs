@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.IO.Compression;
 using System.Text;
-using Wiber.Client;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Testing.Requests;
 

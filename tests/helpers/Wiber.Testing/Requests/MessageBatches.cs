@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Testing.Requests;
 

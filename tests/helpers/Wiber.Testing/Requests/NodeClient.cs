@@ -3,7 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
 using Wiber.Client.Configuration;
-using Wiber.Client.Security;
+using Wiber.Protocol.Security;
 
 namespace Wiber.Testing.Requests;
 

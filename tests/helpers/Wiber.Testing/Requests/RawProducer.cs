@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Net.Sockets;
-using Wiber.Client;
 using Wiber.Client.Configuration;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Testing.Requests;
 

@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
 using System.Text;
-using Wiber.Client.Measuring;
 using Wiber.Node.Api.Compatibility.Lines;
+using Wiber.Platform.Measuring;
 
 namespace Wiber.UnitTests.Api.Compatibility.Lines;
 

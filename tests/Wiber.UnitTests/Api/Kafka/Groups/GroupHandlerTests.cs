@@ -29,9 +29,9 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
 
     private readonly SingleNode _node;
     private readonly GroupCoordinator _coordinator;
-    private readonly MembershipAnswer _membership;
-    private readonly GroupOffsetsAnswer _offsets;
-    private readonly GroupsAnswer _groups;
+    private readonly MembershipHandler _membership;
+    private readonly GroupOffsetsHandler _offsets;
+    private readonly GroupsHandler _groups;
 
     public GroupHandlerTests(SingleNode node)
     {
@@ -39,9 +39,9 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
         LogProposer proposer = node.Get<LogProposer>();
         var gate = new ReadGate(node.Get<ReplicaLoop>(), node.Get<Leadership>(), node.Get<Applier>(), node.Broker, CancellationToken.None);
         _coordinator = new GroupCoordinator(node.Broker, node.Get<ReplicaLoop>(), proposer, gate, node.Get<FatalErrors>());
-        _membership = new MembershipAnswer(_coordinator, node.Cluster.Limits);
-        _offsets = new GroupOffsetsAnswer(node.Broker, _coordinator, proposer);
-        _groups = new GroupsAnswer(node.Broker.Groups, _coordinator, proposer, _ => new(Leader));
+        _membership = new MembershipHandler(_coordinator, node.Cluster.Limits);
+        _offsets = new GroupOffsetsHandler(node.Broker, _coordinator, proposer);
+        _groups = new GroupsHandler(node.Broker.Groups, _coordinator, proposer, _ => new(Leader));
     }
 
     public async Task InitializeAsync()
@@ -160,7 +160,7 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
     public async Task At_the_group_limit_the_join_itself_fails()
     {
         await CommitAsync("first", new JoinGroupResponse { MemberId = "", GenerationId = -1 }, 8);
-        var limited = new MembershipAnswer(_coordinator, new LimitOptions { GroupsMax = 1 });
+        var limited = new MembershipHandler(_coordinator, new LimitOptions { GroupsMax = 1 });
         JoinGroupResponse response =
             await limited.JoinAsync(new JoinGroupRequest { GroupId = "one-more", SessionTimeoutMs = 10_000 }, Call(9));
         Assert.Equal(KafkaError.GroupMaxSizeReached, (KafkaError)response.ErrorCode);

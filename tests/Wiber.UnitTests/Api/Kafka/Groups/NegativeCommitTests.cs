@@ -2,7 +2,6 @@ using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Model;
 using Wiber.UnitTests.Api.OpenApi;
-using GroupDescription = Wiber.Client.Api.Groups.GroupDescription;
 
 namespace Wiber.UnitTests.Api.Kafka.Groups;
 

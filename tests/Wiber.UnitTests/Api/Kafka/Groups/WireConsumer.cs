@@ -9,7 +9,6 @@ using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker.Groups;
 using Wiber.UnitTests.Api.OpenApi;
-using Request = Wiber.Node.Api.Kafka.Protocol.ConsumerGroupHeartbeatRequest;
 
 namespace Wiber.UnitTests.Api.Kafka.Groups;
 
@@ -23,7 +22,7 @@ internal sealed class WireConsumer(KafkaConformance kafka, string group, string 
     /// <summary>The last assignment, such as <c>0,1 0</c> for two topics.</summary>
     public string Assigned => string.Join(' ', _assigned.Select(topic => string.Join(',', topic.Partitions)));
 
-    public Task<KafkaError> JoinAsync(Action<Request>? change = null) => BeatAsync(request =>
+    public Task<KafkaError> JoinAsync(Action<ConsumerGroupHeartbeatRequest>? change = null) => BeatAsync(request =>
     {
         (request.MemberEpoch, request.RebalanceTimeoutMs) = (0, 300_000);
         (request.SubscribedTopicNames, request.TopicPartitions) = ([group], []);
@@ -32,15 +31,15 @@ internal sealed class WireConsumer(KafkaConformance kafka, string group, string 
 
     public Task<KafkaError> AcknowledgeAsync() => BeatAsync(request => request.TopicPartitions =
         [.. _assigned.Select(
-            topic => new Request.TopicPartitionsStruct { TopicId = topic.TopicId, Partitions = topic.Partitions })]);
+            topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsStruct { TopicId = topic.TopicId, Partitions = topic.Partitions })]);
 
     public Task<KafkaError> CloseAsync() => BeatAsync(request => request.MemberEpoch = instanceId is null ? -1 : -2);
 
-    public async Task<KafkaError> BeatAsync(Action<Request>? change = null)
+    public async Task<KafkaError> BeatAsync(Action<ConsumerGroupHeartbeatRequest>? change = null)
     {
-        Request request = CreateHeartbeat();
+        ConsumerGroupHeartbeatRequest request = CreateHeartbeat();
         change?.Invoke(request);
-        return Receive(await kafka.CallAsync<ConsumerGroupHeartbeatResponse>(Request.ApiKey, 1, request.Write));
+        return Receive(await kafka.CallAsync<ConsumerGroupHeartbeatResponse>(ConsumerGroupHeartbeatRequest.ApiKey, 1, request.Write));
     }
 
     /// <summary>
@@ -87,7 +86,7 @@ internal sealed class WireConsumer(KafkaConformance kafka, string group, string 
         return (KafkaError)response.Groups[0].ErrorCode;
     }
 
-    private Request CreateHeartbeat() => new()
+    private ConsumerGroupHeartbeatRequest CreateHeartbeat() => new()
     {
         GroupId = group, MemberId = id, InstanceId = instanceId, MemberEpoch = Epoch,
         SubscribedTopicNames = null, TopicPartitions = null,

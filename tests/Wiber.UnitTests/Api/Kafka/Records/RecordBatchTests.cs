@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
 using System.Text;
-using Wiber.Client.Messages;
 using Wiber.Fuzz.Corpus;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.UnitTests.Api.Kafka.Records;
 

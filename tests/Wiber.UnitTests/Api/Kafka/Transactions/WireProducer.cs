@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.Text;
-using Wiber.Client;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.UnitTests.Api.Kafka.Transactions;
 

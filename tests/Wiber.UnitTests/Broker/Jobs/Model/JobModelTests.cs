@@ -3,6 +3,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Api.Groups;
 using Xunit.Sdk;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;

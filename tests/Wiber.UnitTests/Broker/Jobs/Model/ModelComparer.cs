@@ -3,8 +3,9 @@ using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Jobs;
 using Wiber.Node.Background.Jobs;
-using GroupDescription = Wiber.Node.Broker.Groups.GroupDescription;
-using QueueCounts = Wiber.Node.Broker.Jobs.QueueCounts;
+using Wiber.Node.Broker.Groups;
+using Wiber.Node.Broker.Jobs;
+using Wiber.Protocol.Api.Groups;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;
 
@@ -85,7 +86,7 @@ internal sealed class ModelComparer(ModelWorld world)
     {
         long Count(params JobStatus[] states) => Model.Current.Count(job => states.Contains(job.State));
 
-        GroupDescription group = world.Broker.Groups.DescribeGroup(ModelWorld.Queue)!;
+        GroupMetadata group = world.Broker.Groups.DescribeGroup(ModelWorld.Queue)!;
         QueueCounts counts = group.Jobs!;
         int uncounted = Model.UncountedDeletions;
         Assert.Equal(

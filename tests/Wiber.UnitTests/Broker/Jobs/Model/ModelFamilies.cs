@@ -5,6 +5,7 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Protocol.Api.Groups;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;
 

@@ -109,7 +109,7 @@ internal sealed class ModelNode : IClockSource, IDisposable
     }
 
     /// <summary>Removes all messages of a topic, with the entries that the route proposes.</summary>
-    public void Empty(TopicDescription topic)
+    public void Empty(TopicMetadata topic)
     {
         foreach (TrimPartitions part in Broker.Jobs.Split(new TrimPartitions(
             [.. topic.Partitions.Select(each => new PartitionBeginning(topic.Number, each.Partition, each.EndOffset))])))

@@ -1,6 +1,7 @@
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
+using Wiber.Protocol.Api.Groups;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;
 
@@ -11,7 +12,7 @@ internal sealed class ModelOperator(ModelWorld world)
 
     private ModelQueue Model => world.Model;
 
-    private TopicDescription Topic => world.Broker.FindTopic(ModelWorld.Topic)!;
+    private TopicMetadata Topic => world.Broker.FindTopic(ModelWorld.Topic)!;
 
     public void CreateQueue(bool isDeclared)
     {

@@ -1,4 +1,5 @@
 using Wiber.Node.Broker.Model;
+using Wiber.Protocol.Api.Groups;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;
 

@@ -58,7 +58,7 @@ internal sealed class ModelRetention(ModelWorld world)
     /// <summary>Finds what was removed. A job that ends can also free a message or a record that retention has passed.</summary>
     public void Follow(bool isTrimmed = false)
     {
-        TopicDescription topic = world.Broker.FindTopic(ModelWorld.Topic)!;
+        TopicMetadata topic = world.Broker.FindTopic(ModelWorld.Topic)!;
         (long Messages, long Records) counts = (CountRemoved(topic), CountRemoved(world.Broker.FindTopic(ModelWorld.OutputTopic)!));
         foreach (ModelJob job in isTrimmed || counts != _seenCounts ? Model.Jobs.Values : Enumerable.Empty<ModelJob>())
         {
@@ -86,7 +86,7 @@ internal sealed class ModelRetention(ModelWorld world)
         }
     }
 
-    private static long CountRemoved(TopicDescription topic) => topic.Partitions.Sum(each => each.EndOffset - each.MessageCount);
+    private static long CountRemoved(TopicMetadata topic) => topic.Partitions.Sum(each => each.EndOffset - each.MessageCount);
 
     private Timestamp FindExpired(long ageMs) => new(world.Node.WallUs - (ageMs * 1_000));
 

@@ -1,6 +1,7 @@
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Api.Groups;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;
 

@@ -4,6 +4,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
+using Wiber.Protocol.Api.Groups;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;
 

@@ -76,7 +76,7 @@ internal sealed class ModelWorker(string name, ModelWorld world)
         bool isFull = Model.RunningCount >= world.Node.Bounds.WorkingSet;
         ModelJob? missed = isIdle && !isFull && outcome.Jobs.Count == 0 ? Model.FindRunnable() : null;
         Assert.True(missed is null, $"{name} got no job, but {missed} can run");
-        foreach ((LeasedJob leased, StoredMessage? message) in outcome.Jobs.Zip(world.Broker.ReadJobs(ModelWorld.Topic, outcome.Jobs)))
+        foreach ((LeaseItem leased, StoredMessage? message) in outcome.Jobs.Zip(world.Broker.ReadJobs(ModelWorld.Topic, outcome.Jobs)))
         {
             ModelJob job = Model.Jobs[leased.Id];
             world.Note($"{name} leases {job}");

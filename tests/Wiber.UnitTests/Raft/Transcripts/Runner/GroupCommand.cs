@@ -21,7 +21,7 @@ internal static class GroupCommand
             throw new CommandException($"a group has 1 to 9 members, not {size}");
         }
 
-        Func<RaftOptions, RaftOptions> change = FixTimeout;
+        Func<RaftCoreOptions, RaftCoreOptions> change = FixTimeout;
         ulong? term = null;
         ulong[][]? logs = null;
         bool isFounded = true;
@@ -82,11 +82,11 @@ internal static class GroupCommand
         return Enumerable.Repeat(Words.Parse(parts[0], What), checked((int)count));
     }
 
-    private static Func<RaftOptions, RaftOptions> Then(
-        Func<RaftOptions, RaftOptions> first, Func<RaftOptions, RaftOptions> second) => options => second(first(options));
+    private static Func<RaftCoreOptions, RaftCoreOptions> Then(
+        Func<RaftCoreOptions, RaftCoreOptions> first, Func<RaftCoreOptions, RaftCoreOptions> second) => options => second(first(options));
 
     /// <summary>The election timeout of n1 is the shortest, each other member's a little longer than the one before it.</summary>
-    private static RaftOptions FixTimeout(RaftOptions options)
+    private static RaftCoreOptions FixTimeout(RaftCoreOptions options)
     {
         int rank = int.Parse(options.Self.Value.AsSpan(1), System.Globalization.CultureInfo.InvariantCulture) - 1;
         return options with { Random = new FixedTimeout(RaftGroup.ElectionTimeoutTicksMin + (rank * TimeoutStepTicks)) };

@@ -1,6 +1,6 @@
-using Wiber.Client.Messages;
 using Wiber.Fuzz.Corpus;
 using Wiber.Fuzz.Engine;
+using Wiber.Protocol.Messages;
 
 namespace Wiber.Fuzz.Targets;
 
@@ -8,7 +8,7 @@ namespace Wiber.Fuzz.Targets;
 /// An encoded batch: what is accepted has exactly one encoding, unless it is of version 2, where text may stand as any bytes do;
 /// every protocol can show it.
 /// </summary>
-internal sealed class BatchTarget : FuzzTarget
+internal sealed class BatchFormatTarget : FuzzTarget
 {
     public override string Name => "batch";
 
