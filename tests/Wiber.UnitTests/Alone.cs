@@ -1,4 +1,4 @@
-namespace Wiber.UnitTests;
+namespace Wiber.Fixtures;
 
 /// <summary>Tests that change the whole process, or whose subject is a real timeout. They run after all others, one at a time.</summary>
 [CollectionDefinition(nameof(Alone), DisableParallelization = true)]

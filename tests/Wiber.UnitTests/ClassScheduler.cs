@@ -5,7 +5,7 @@ using Xunit.Sdk;
 [assembly: TestFramework("Wiber.UnitTests.ClassScheduler", "Wiber.UnitTests")]
 [assembly: CollectionBehavior(MaxParallelThreads = -1)]
 
-namespace Wiber.UnitTests;
+namespace Wiber.Fixtures;
 
 /// <summary>
 /// Replaces xUnit's one limit on concurrent test classes by three. A class without an asynchronous test computes, so one runs per core.

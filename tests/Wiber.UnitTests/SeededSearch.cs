@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Reflection;
 using Xunit.Sdk;
 
-namespace Wiber.UnitTests;
+namespace Wiber.Fixtures;
 
 /// <summary>The size of the tests that try many seeds or random inputs: a tenth by default, and all of it in CI.</summary>
 internal static class SeededSearch

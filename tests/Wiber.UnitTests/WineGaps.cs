@@ -1,7 +1,7 @@
 using Xunit.Abstractions;
 using Xunit.Sdk;
 
-namespace Wiber.UnitTests;
+namespace Wiber.Fixtures;
 
 /// <summary>Reports a test as skipped if it failed inside a cryptographic function that Wine lacks. Any other failure stays one.</summary>
 internal sealed class WineGaps(IMessageBus results) : IMessageBus

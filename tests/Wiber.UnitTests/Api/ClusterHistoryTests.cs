@@ -4,14 +4,14 @@ using Wiber.Admin.Reading;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
+using Wiber.Fixtures.Client.Consuming;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.NodeTests.Api.Kafka;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Platform.Backups;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Kafka;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Api;
+namespace Wiber.NodeTests.Api;
 
 /// <summary>
 /// A client that outlives a restore, or the recreation of its cluster or topic, neither skips messages nor commits a stale

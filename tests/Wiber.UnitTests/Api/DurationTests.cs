@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api;
+namespace Wiber.NodeTests.Api;
 
 /// <summary>Requests take a duration wherever they take milliseconds.</summary>
 public sealed class DurationTests(SingleNode node) : IClassFixture<SingleNode>

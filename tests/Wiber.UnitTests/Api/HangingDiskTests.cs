@@ -1,7 +1,7 @@
 using Wiber.Node.Storage;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api;
+namespace Wiber.NodeTests.Api;
 
 public sealed class HangingDiskTests(SingleNode node) : IClassFixture<SingleNode>
 {

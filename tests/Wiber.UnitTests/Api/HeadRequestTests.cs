@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
-using Wiber.UnitTests.Api.Limits;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.Limits;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api;
+namespace Wiber.NodeTests.Api;
 
 /// <summary>
 /// Goal: load balancers and uptime monitors that ask with HEAD learn what GET would say. Method: every path of a node that knows

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api;
+namespace Wiber.NodeTests.Api;
 
 /// <summary>The rejection of a request body names its fault.</summary>
 public sealed class JsonBodyTests(SingleNode node) : IClassFixture<SingleNode>

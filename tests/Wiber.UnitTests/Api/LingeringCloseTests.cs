@@ -1,8 +1,8 @@
+using Wiber.NodeTests.Api.Limits;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Limits;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api;
+namespace Wiber.NodeTests.Api;
 
 /// <summary>
 /// A client that reads no answer before it has sent all of its body hears why it was refused, and goes on with its connection.

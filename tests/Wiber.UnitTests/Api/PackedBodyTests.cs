@@ -2,9 +2,9 @@ using System.IO.Compression;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api;
+namespace Wiber.NodeTests.Api;
 
 /// <summary>
 /// Bodies that come packed are taken as if they were not, up to the same size; what cannot be unpacked is refused with the reason.

@@ -1,7 +1,7 @@
 using Wiber.Node.Broker;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api;
+namespace Wiber.NodeTests.Api;
 
 public sealed class ReadinessTests(SingleNode node) : IClassFixture<SingleNode>
 {

@@ -6,11 +6,11 @@ using Wiber.Client.Problems;
 using Wiber.Node.Background.Health;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Api;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api;
+namespace Wiber.NodeTests.Api;
 
 /// <summary>How a node reports its repairs.</summary>
 public sealed class RecoveryHealthTests(SingleNode node) : IClassFixture<SingleNode>

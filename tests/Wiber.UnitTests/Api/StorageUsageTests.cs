@@ -2,10 +2,10 @@ using System.Security.Cryptography;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Lifecycle;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api;
+namespace Wiber.NodeTests.Api;
 
 /// <summary>
 /// The sizes that a node reports follow what is published, deleted and reclaimed, in the log and in the archive.

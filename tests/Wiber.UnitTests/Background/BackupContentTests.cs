@@ -1,5 +1,6 @@
 using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -10,7 +11,6 @@ using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Platform.Backups;
-using Wiber.UnitTests.Broker;
 using Wiber.UnitTests.Broker.Archiving;
 
 namespace Wiber.UnitTests.Background;

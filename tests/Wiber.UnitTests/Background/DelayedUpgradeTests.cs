@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Messages;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.DiskSpace;
@@ -11,7 +12,6 @@ using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Protocol.Api;
 using Wiber.Simulation.StateStore;
-using Wiber.UnitTests.Broker;
 
 namespace Wiber.UnitTests.Background;
 

@@ -1,3 +1,4 @@
+using Wiber.Fixtures.Api.OpenApi;
 using Wiber.Node;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Delays;
@@ -5,7 +6,6 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Background;
 

@@ -1,8 +1,8 @@
 using Wiber.Node.Background;
 using Wiber.Node.Replica;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Background;
+namespace Wiber.NodeTests.Background;
 
 /// <summary>Runs single steps of a job on a real node.</summary>
 internal static class JobSteps

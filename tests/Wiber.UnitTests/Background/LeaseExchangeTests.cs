@@ -1,10 +1,10 @@
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Clock;
 using Wiber.Simulation.StateStore;
-using Wiber.UnitTests.Broker;
 using Wiber.UnitTests.Broker.Jobs;
 
 namespace Wiber.UnitTests.Background;

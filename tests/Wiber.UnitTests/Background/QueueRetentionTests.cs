@@ -6,11 +6,11 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Consuming;
 using Wiber.Node.Background.Archiving;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 using Xunit.Abstractions;
 
-namespace Wiber.UnitTests.Background;
+namespace Wiber.NodeTests.Background;
 
 /// <summary>What a queue with the default policy keeps, on a whole node with small segments whose clocks skip days.</summary>
 public sealed class QueueRetentionTests(ITestOutputHelper output) : IAsyncLifetime

@@ -1,9 +1,9 @@
 using Wiber.Node.Background.Retention;
 using Wiber.Node.Clock;
 using Wiber.Node.Host;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Background;
+namespace Wiber.NodeTests.Background;
 
 /// <summary>This machine's clocks, which a test can move.</summary>
 internal sealed class SkippingClockSource : IClockSource

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
+using Wiber.Fixtures;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
@@ -8,10 +9,10 @@ using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Background;
+namespace Wiber.NodeTests.Background;
 
 /// <summary>Three whole nodes. The state store of the current leader is slow, but it never hangs.</summary>
 [Sleeps]

@@ -3,17 +3,18 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Problems;
+using Wiber.Fixtures;
+using Wiber.Fixtures.Client.Consuming;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Retention;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Background;
+namespace Wiber.NodeTests.Background;
 
 /// <summary>A whole node with waiting messages, a Kafka group and a transactional id, after a gap of ten days.</summary>
 [Sleeps]

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Background.Bootstrap;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -6,12 +7,11 @@ using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Simulation.StateStore;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Broker;
 
-namespace Wiber.UnitTests.Background;
+namespace Wiber.NodeTests.Background;
 
 /// <summary>Goal: the cluster's version follows what all members know. Method: a node that is a cluster of its own.</summary>
 public sealed class VersionRaiserTests(SingleNode node) : IClassFixture<SingleNode>

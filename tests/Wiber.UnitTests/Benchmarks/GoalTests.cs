@@ -1,6 +1,6 @@
 using Wiber.Benchmarks.Goals;
 
-namespace Wiber.UnitTests.Benchmarks;
+namespace Wiber.FrontEndTests.Benchmarks;
 
 /// <summary>Which goals a run of the benchmarks meets. Method: made-up rounds, and the row of the table that results.</summary>
 public sealed class GoalTests

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Wiber.Benchmarks.Pauses;
 
-namespace Wiber.UnitTests.Benchmarks;
+namespace Wiber.FrontEndTests.Benchmarks;
 
 /// <summary>Goal: the table of pauses hides no gap, including those at the start and the end of a fault.</summary>
 public sealed class PauseTests

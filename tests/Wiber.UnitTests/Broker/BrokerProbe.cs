@@ -8,7 +8,7 @@ using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
-namespace Wiber.UnitTests.Broker;
+namespace Wiber.Fixtures.Broker;
 
 /// <summary>Looks at a broker from outside.</summary>
 internal static class BrokerProbe

@@ -1,3 +1,4 @@
+using Wiber.Fixtures.Broker;
 using Wiber.Node;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Model;

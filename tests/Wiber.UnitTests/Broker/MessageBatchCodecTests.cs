@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using Wiber.Client.Messages;
+using Wiber.Fixtures;
 using Wiber.Protocol.Messages;
 
 namespace Wiber.UnitTests.Broker;

@@ -1,3 +1,5 @@
+using Wiber.Fixtures;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Simulation.StateStore;

@@ -6,7 +6,7 @@ using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Raft;
 
-namespace Wiber.UnitTests.Broker;
+namespace Wiber.Fixtures.Broker;
 
 /// <summary>
 /// Opens brokers that apply and store entries at <see cref="TestLog.InitialVersion"/>. A broker on an empty store would

@@ -1,4 +1,5 @@
 using Wiber.Client.Messages;
+using Wiber.Fixtures.Broker.Retention.Legacy;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
@@ -6,9 +7,8 @@ using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Protocol.Messages;
-using Wiber.UnitTests.Broker.Retention.Legacy;
 
-namespace Wiber.UnitTests.Broker;
+namespace Wiber.Fixtures.Broker;
 
 /// <summary>A log in memory: seals entries with the real headers and checksums and reads them back.</summary>
 internal sealed class TestLog : ILogReader

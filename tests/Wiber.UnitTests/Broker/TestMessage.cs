@@ -1,6 +1,6 @@
 using Wiber.Client.Messages;
 
-namespace Wiber.UnitTests.Broker;
+namespace Wiber.Fixtures.Broker;
 
 /// <summary>A message to publish in a test.</summary>
 internal sealed record TestMessage(string Payload, string? Id = null, string? Key = null)

@@ -1,10 +1,10 @@
 using System.Text.Json;
 using Wiber.Admin.Backups;
+using Wiber.FrontEndTests.Tui;
 using Wiber.Platform.Backups;
 using Wiber.Protocol.Messages;
-using Wiber.UnitTests.Tui;
 
-namespace Wiber.UnitTests.Client;
+namespace Wiber.FrontEndTests.Client;
 
 /// <summary>Goal: rotation deletes only the old generated backups of one cluster.</summary>
 public sealed class BackupRotationTests : IDisposable

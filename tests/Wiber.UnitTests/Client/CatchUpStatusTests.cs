@@ -2,7 +2,7 @@ using System.Text.Json;
 using Wiber.Admin.Lifecycle;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.UnitTests.Client.Failover;
+using Wiber.Fixtures.Client.Failover;
 
 namespace Wiber.UnitTests.Client;
 

@@ -1,8 +1,8 @@
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client;
+namespace Wiber.NodeTests.Client;
 
 /// <summary>A name that URL normalization would remove is rejected, so a request never reaches another route.</summary>
 public sealed class PathSegmentTests(SingleNode node) : IClassFixture<SingleNode>

@@ -3,11 +3,12 @@ using System.Diagnostics;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Transport;
+using Wiber.Fixtures;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Client;
+namespace Wiber.NodeTests.Client;
 
 /// <summary>Ordinary applications stay on the publish connection. A handler counts the messages that leave it.</summary>
 [Collection(nameof(Alone))]

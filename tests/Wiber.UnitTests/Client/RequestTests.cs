@@ -1,10 +1,10 @@
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
-using Wiber.UnitTests.Client.Failover;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client;
+namespace Wiber.NodeTests.Client;
 
 /// <summary>
 /// Goal: who sends a request gets the answer to it, once and no other; who comes too late harms nobody. Method: a node of its own, with

@@ -2,6 +2,8 @@ using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
+using Wiber.Fixtures.Broker;
+using Wiber.Fixtures.Client;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background.Writes;
@@ -12,7 +14,6 @@ using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Protocol.Messages;
 using Wiber.Simulation.StateStore;
-using Wiber.UnitTests.Broker;
 
 namespace Wiber.UnitTests.Client;
 
@@ -34,34 +35,8 @@ public sealed class SingleMessageTests
         _router = new MessageRouter(_broker, () => default);
     }
 
-    public static TheoryData<OutgoingMessage> Messages => new()
-    {
-        OutgoingMessage.Text("hello"),
-        OutgoingMessage.Text("<b>\"q\"\\ \n\t ü € 😀 \u2028 \0"),
-        OutgoingMessage.Text(""),
-        OutgoingMessage.Json(" { \"a\" :\r\n [1, 2.50, \"ü\\u00fc\"] } \n"u8.ToArray()),
-        OutgoingMessage.Json("null"u8.ToArray()),
-        OutgoingMessage.Binary(new byte[] { 0, 1, 254, 255 }),
-        new OutgoingMessage
-        {
-            Payload = "x"u8.ToArray(),
-            ContentType = "text/plain; charset=utf-8",
-            Id = "id-1",
-            Key = "k",
-            Sender = "ana",
-            Recipient = "bö",
-            Headers = new Dictionary<string, string> { ["b"] = "2", ["a"] = "" },
-            Timestamp = DateTimeOffset.UnixEpoch.AddTicks(17_123_456_789_012_347),
-        },
-        OutgoingMessage.Text("no headers") with { Headers = new Dictionary<string, string>() },
-        OutgoingMessage.Text("x") with { KeyBytes = new byte[] { 0, 255 } },
-        OutgoingMessage.Text("x") with { KeyBytes = "text"u8.ToArray(), HeaderList = [new("a", "1"), MessageHeader.OfBytes("a", null)] },
-        new OutgoingMessage { Payload = default, IsPayloadNull = true, Key = "k", ContentType = "application/json" },
-        new OutgoingMessage { Payload = new byte[] { 255 }, IsCopy = true },
-    };
-
     [Theory]
-    [MemberData(nameof(Messages))]
+    [MemberData(nameof(SampleMessages.All), MemberType = typeof(SampleMessages))]
     public void Stored_it_is_what_json_is(OutgoingMessage message)
     {
         _broker.Apply(_log.AppendCommand(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero)));

@@ -11,11 +11,12 @@ using Wiber.Client.Hosting;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 using Wiber.Client.Telemetry;
+using Wiber.Fixtures;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Client;
+namespace Wiber.NodeTests.Client;
 
 /// <summary>These run alone, because a listener adds headers to the messages of every client in the process.</summary>
 [Collection(nameof(Alone))]

@@ -1,4 +1,5 @@
 using System.Text;
+using Wiber.Fixtures;
 using Wiber.Protocol.Text;
 
 namespace Wiber.UnitTests.Client;

@@ -6,11 +6,12 @@ using Wiber.Client.Api;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;
 using Wiber.Client.Reading;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing.Networks;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Failover;
 
-namespace Wiber.UnitTests.Client;
+namespace Wiber.NodeTests.Client;
 
 /// <summary>Pages and batches follow the measured rate, and carry little besides their payloads.</summary>
 public sealed class TransferSizeTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable
@@ -85,7 +86,7 @@ public sealed class TransferSizeTests(SingleNode node) : IClassFixture<SingleNod
         await foreach (Message message in reader.ReadAsync(FetchStart.Earliest, default))
         {
             // The first request asks for the end of the topic.
-            await Consuming.ScriptedGroupNode.WaitAsync(() => requests.Count >= 3, "the second page to be requested");
+            await ScriptedGroupNode.WaitAsync(() => requests.Count >= 3, "the second page to be requested");
             offsets.Add((int)message.Offset);
         }
 

@@ -1,3 +1,4 @@
+using Wiber.Fixtures;
 using Wiber.UnitTests.Clock.Schedules;
 
 namespace Wiber.UnitTests.Clock;

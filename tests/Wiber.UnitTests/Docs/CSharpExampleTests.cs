@@ -3,9 +3,9 @@ using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Docs;
+namespace Wiber.NodeTests.Docs;
 
 /// <summary>Compiles each C# block of the guides, the reference and the READMEs as a program that uses the public API.</summary>
 public sealed partial class CSharpExampleTests(SingleNode node) : IClassFixture<SingleNode>

@@ -1,6 +1,6 @@
 using Wiber.PowerShell.Help;
 
-namespace Wiber.UnitTests.Docs;
+namespace Wiber.FrontEndTests.Docs;
 
 /// <summary>Renders docs/reference/cmdlets.md from the descriptions that Get-Help shows.</summary>
 internal static class CmdletReference

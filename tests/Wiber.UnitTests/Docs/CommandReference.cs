@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using Wiber.Tui.CommandLine;
 
-namespace Wiber.UnitTests.Docs;
+namespace Wiber.FrontEndTests.Docs;
 
 /// <summary>Renders docs/reference/commands.md from the command tree that --help shows.</summary>
 internal static class CommandReference

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
 
-namespace Wiber.UnitTests.Docs;
+namespace Wiber.FrontEndTests.Docs;
 
 /// <summary>The CLI's parser accepts every <c>wiber</c> command of the manual, in blocks and in prose.</summary>
 public sealed partial class DocumentedCommandTests

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 
-namespace Wiber.UnitTests.Docs;
+namespace Wiber.FrontEndTests.Docs;
 
 /// <summary>Every relative link in the top-level Markdown files and under docs/ points to an existing file and heading.</summary>
 public sealed partial class LinkTests

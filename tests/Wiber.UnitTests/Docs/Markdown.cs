@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Wiber.UnitTests.Docs;
+namespace Wiber.FrontEndTests.Docs;
 
 /// <summary>Formats help text as Markdown blocks.</summary>
 internal static partial class Markdown

@@ -4,7 +4,7 @@ using Wiber.PowerShell.Help;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
 
-namespace Wiber.UnitTests.Docs;
+namespace Wiber.FrontEndTests.Docs;
 
 /// <summary>The reference pages match the help that they are generated from. WIBER_DOCS=write regenerates them.</summary>
 public sealed class ReferencePageTests

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 
-namespace Wiber.UnitTests.Docs;
+namespace Wiber.FrontEndTests.Docs;
 
 /// <summary>Every security guarantee in docs/internals/test-coverage.md names tests, and those are there.</summary>
 public sealed partial class SecurityPromiseTests

@@ -4,7 +4,7 @@ using Wiber.Gateway.Assets;
 using Wiber.PowerShell;
 using Wiber.PowerShell.Help;
 
-namespace Wiber.UnitTests.Gateway;
+namespace Wiber.FrontEndTests.Gateway;
 
 /// <summary>
 /// Goal: the dashboard is whole, needs nothing from elsewhere, and never makes markup of text. Method: its files as they lie in

@@ -5,7 +5,7 @@ using Wiber.Gateway.Hosting;
 using Wiber.Gateway.Problems;
 using Wiber.Platform.Measuring;
 
-namespace Wiber.UnitTests.Gateway;
+namespace Wiber.FrontEndTests.Gateway;
 
 /// <summary>
 /// The memory for bodies of requests to the gateway: who would go over it is told to come back, and what a request took is there

@@ -4,7 +4,7 @@ using Wiber.Gateway;
 using Wiber.Gateway.Conversations;
 using Wiber.Gateway.Problems;
 
-namespace Wiber.UnitTests.Gateway;
+namespace Wiber.FrontEndTests.Gateway;
 
 /// <summary>Goal: a conversation is stored and shown as its users know it. Method: texts and messages in, JSON out.</summary>
 public sealed class ConversationTests

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Wiber.Gateway.Hosting;
 
-namespace Wiber.UnitTests.Gateway;
+namespace Wiber.FrontEndTests.Gateway;
 
 /// <summary>
 /// Goal: no failure is silent, and none is told twice. Method: failures of several parts, and what is written of them.

@@ -4,7 +4,7 @@ using Wiber.Gateway.Live;
 using Wiber.Gateway.Live.Documents;
 using Wiber.Gateway.Live.Feeds;
 
-namespace Wiber.UnitTests.Gateway;
+namespace Wiber.FrontEndTests.Gateway;
 
 /// <summary>
 /// Goal: the gateway remembers hours, every election of them, and no more than fits. Method: its memories with made-up times, and a

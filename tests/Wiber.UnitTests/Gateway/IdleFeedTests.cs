@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Gateway.Live;
 
-namespace Wiber.UnitTests.Gateway;
+namespace Wiber.FrontEndTests.Gateway;
 
 /// <summary>Goal: a page that opens does not keep the old frame of an idle feed. Method: a feed whose intervals never elapse.</summary>
 public sealed class IdleFeedTests

@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
 using Wiber.Gateway;
 
-namespace Wiber.UnitTests.Gateway;
+namespace Wiber.FrontEndTests.Gateway;
 
 public sealed class IdleReadTests
 {

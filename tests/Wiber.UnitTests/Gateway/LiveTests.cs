@@ -8,7 +8,7 @@ using Wiber.Gateway.Live.Documents;
 using Wiber.Gateway.Live.Feeds;
 using Wiber.Gateway.Live.Streams;
 
-namespace Wiber.UnitTests.Gateway;
+namespace Wiber.FrontEndTests.Gateway;
 
 /// <summary>
 /// Goal: pages get what is newest without holding anything up, and nothing is looked at when none is open. Method: the parts of

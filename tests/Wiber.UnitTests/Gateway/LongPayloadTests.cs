@@ -4,7 +4,7 @@ using Wiber.Client.Api;
 using Wiber.Gateway.Live.Documents;
 using Wiber.Gateway.Proxy;
 
-namespace Wiber.UnitTests.Gateway;
+namespace Wiber.FrontEndTests.Gateway;
 
 /// <summary>
 /// Goal: a list of large messages is made without reading them whole, and says the same. Method: an answer as nodes write it, read both

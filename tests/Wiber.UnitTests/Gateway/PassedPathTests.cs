@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http;
 using Wiber.Gateway.Problems;
 using Wiber.Gateway.Proxy;
 
-namespace Wiber.UnitTests.Gateway;
+namespace Wiber.FrontEndTests.Gateway;
 
 /// <summary>
 /// Goal: what is passed on stays under /v1 and may be done by any node. Method: paths as they are after a server has decoded them

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Wiber.Gateway.Security;
 
-namespace Wiber.UnitTests.Gateway;
+namespace Wiber.FrontEndTests.Gateway;
 
 /// <summary>
 /// Goal: no page but the gateway's own commands it. Method: requests as browsers and programs send them, by name, page and form.

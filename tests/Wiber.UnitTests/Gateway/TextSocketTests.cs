@@ -1,7 +1,7 @@
 using System.Net.WebSockets;
 using Wiber.Gateway.Sockets;
 
-namespace Wiber.UnitTests.Gateway;
+namespace Wiber.FrontEndTests.Gateway;
 
 /// <summary>Goal: the send timeout and the keep-alive do not depend on the size of a message.</summary>
 public sealed class TextSocketTests

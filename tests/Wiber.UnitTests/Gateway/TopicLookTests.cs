@@ -1,7 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Gateway.Live.Feeds;
 
-namespace Wiber.UnitTests.Gateway;
+namespace Wiber.FrontEndTests.Gateway;
 
 /// <summary>Goal: pages see new messages soon, whatever a node takes to tell of them. Method: answers of slow nodes, and of ones that are behind.</summary>
 public sealed class TopicLookTests

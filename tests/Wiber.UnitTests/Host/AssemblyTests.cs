@@ -1,7 +1,7 @@
 using Wiber.Node.Background;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Host;
+namespace Wiber.NodeTests.Host;
 
 public sealed class AssemblyTests(SingleNode node) : IClassFixture<SingleNode>
 {

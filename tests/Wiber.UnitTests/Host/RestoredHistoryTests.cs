@@ -1,11 +1,11 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Host;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;
 using Wiber.Simulation.Storage;
-using Wiber.UnitTests.Broker;
 using Wiber.UnitTests.Storage;
 
 namespace Wiber.UnitTests.Host;

@@ -1,9 +1,9 @@
 using Wiber.Client;
 using Wiber.Client.Backups;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Host;
+namespace Wiber.NodeTests.Host;
 
 /// <summary>The operator of a restore decides whether the schedules run.</summary>
 public sealed class RestoredSchedulesTests(SingleNode node) : IClassFixture<SingleNode>

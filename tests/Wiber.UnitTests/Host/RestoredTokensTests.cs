@@ -2,13 +2,13 @@ using System.Net;
 using System.Text;
 using Wiber.Client.Backups;
 using Wiber.Client.Security;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Platform.Files;
 using Wiber.Platform.Security;
 using Wiber.Protocol.Security;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Security;
 
-namespace Wiber.UnitTests.Host;
+namespace Wiber.NodeTests.Host;
 
 /// <summary>Goal: a restore revives only confirmed tokens, and does not lock the operator out.</summary>
 public sealed class RestoredTokensTests : IAsyncLifetime

@@ -1,11 +1,12 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Wiber.Fixtures.Metrics;
 using Wiber.Node.Broker;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Metrics;
+namespace Wiber.NodeTests.Metrics;
 
 /// <summary>A real node exports the metrics that the shipped alerting rules use, and they follow its state.</summary>
 public sealed partial class AlertMetricsTests(SingleNode node) : IClassFixture<SingleNode>

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace Wiber.UnitTests.Metrics;
+namespace Wiber.Fixtures.Metrics;
 
 /// <summary>
 /// Reads a page of the Prometheus text-based exposition format 0.0.4, as strictly as its description is, and some of the naming

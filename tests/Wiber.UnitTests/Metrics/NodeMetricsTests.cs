@@ -4,15 +4,17 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.RegularExpressions;
+using Wiber.Fixtures;
+using Wiber.Fixtures.Metrics;
 using Wiber.Node.Metrics;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.NodeTests.Api.OpenApi;
+using Wiber.NodeTests.Peers;
 using Wiber.Protocol.Api;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Peers;
 
-namespace Wiber.UnitTests.Metrics;
+namespace Wiber.NodeTests.Metrics;
 
 /// <summary>
 /// The figures of a real node within this process: its page is one that Prometheus takes, the figures say what was done, and

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Wiber.Fixtures.Metrics;
 using Wiber.Node.Metrics;
 
 namespace Wiber.UnitTests.Metrics;

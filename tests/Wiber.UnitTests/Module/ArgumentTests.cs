@@ -5,7 +5,7 @@ using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Logs;
 using Wiber.PowerShell.Parameters;
 
-namespace Wiber.UnitTests.Module;
+namespace Wiber.FrontEndTests.Module;
 
 /// <summary>What users give as arguments, and lines of logs: what is understood, and what is not.</summary>
 public sealed class ArgumentTests

@@ -5,7 +5,7 @@ using Wiber.Client.Diagnostics;
 using Wiber.Client.Problems;
 using Wiber.PowerShell.Diagnostics;
 
-namespace Wiber.UnitTests.Module;
+namespace Wiber.FrontEndTests.Module;
 
 /// <summary>Goal: what is wrong with a cluster is found, and nothing else. Method: answers of nodes, put together.</summary>
 public sealed class ClusterCheckTests

@@ -7,7 +7,7 @@ using Wiber.PowerShell;
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Help;
 
-namespace Wiber.UnitTests.Module;
+namespace Wiber.FrontEndTests.Module;
 
 /// <summary>
 /// Goal: the manifest, the assembly and the help say the same, and cmdlets are made as PowerShell's rules want them. Method:

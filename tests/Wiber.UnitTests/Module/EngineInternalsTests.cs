@@ -1,7 +1,7 @@
 using Wiber.PowerShell.Errors;
 using Wiber.PowerShell.Pipeline;
 
-namespace Wiber.UnitTests.Module;
+namespace Wiber.FrontEndTests.Module;
 
 /// <summary>These tests load PowerShell's reference assembly, which is an engine without any private member.</summary>
 public sealed class EngineInternalsTests

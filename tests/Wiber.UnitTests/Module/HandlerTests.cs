@@ -1,6 +1,6 @@
 using Wiber.PowerShell.Handlers;
 
-namespace Wiber.UnitTests.Module;
+namespace Wiber.FrontEndTests.Module;
 
 /// <summary>How fast a handler is.</summary>
 public sealed class HandlerTests

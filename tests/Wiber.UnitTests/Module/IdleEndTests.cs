@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Wiber.PowerShell.Pipeline;
 
-namespace Wiber.UnitTests.Module;
+namespace Wiber.FrontEndTests.Module;
 
 /// <summary>
 /// Goal: a sequence without end is ended when it is idle, and nothing that came is lost. Method: sequences in memory that are

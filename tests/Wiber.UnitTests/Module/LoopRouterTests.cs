@@ -1,11 +1,11 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Publishing;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.PowerShell.Messages;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Module;
+namespace Wiber.NodeTests.Module;
 
 public sealed class LoopRouterTests(SingleNode node) : IClassFixture<SingleNode>
 {

@@ -5,7 +5,7 @@ using Wiber.PowerShell.Help;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
 
-namespace Wiber.UnitTests.Module;
+namespace Wiber.FrontEndTests.Module;
 
 /// <summary>
 /// Goal: the module does everything that the CLI does. Method: every command has a row that names its cmdlets, and every option

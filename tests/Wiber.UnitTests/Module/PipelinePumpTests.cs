@@ -1,6 +1,6 @@
 using Wiber.PowerShell.Pipeline;
 
-namespace Wiber.UnitTests.Module;
+namespace Wiber.FrontEndTests.Module;
 
 /// <summary>
 /// Goal: what other threads post is done by the thread that waits, as it comes, and a thread that cannot go on ends the work

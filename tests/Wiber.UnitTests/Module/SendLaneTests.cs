@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Wiber.Client.Api;
 using Wiber.PowerShell.Messages;
 
-namespace Wiber.UnitTests.Module;
+namespace Wiber.FrontEndTests.Module;
 
 /// <summary>
 /// Goal: messages are sent in their order and in bulk, one that is refused does not keep others from being sent, and whoever

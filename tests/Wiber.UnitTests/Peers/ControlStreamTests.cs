@@ -1,9 +1,9 @@
 using Wiber.Client.Configuration;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Peers;
+namespace Wiber.NodeTests.Peers;
 
 /// <summary>Goal: heartbeats do not wait behind entries. Method: a real node, and a peer on raw sockets that reads no entry.</summary>
 public sealed class ControlStreamTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable

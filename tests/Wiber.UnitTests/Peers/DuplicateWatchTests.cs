@@ -1,6 +1,6 @@
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
-using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Peers;
 

@@ -4,7 +4,7 @@ using System.Text;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 
-namespace Wiber.UnitTests.Peers;
+namespace Wiber.NodeTests.Peers;
 
 /// <summary>
 /// The other end of a node's streams, on raw sockets. Its calls block, so that a busy thread pool cannot make it look silent.

@@ -2,15 +2,16 @@ using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
+using Wiber.Fixtures.Api.OpenApi;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Platform.Measuring;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Failover;
 
-namespace Wiber.UnitTests.Peers;
+namespace Wiber.NodeTests.Peers;
 
 /// <summary>
 /// Goal: a node replaces connections that stay open but deliver nothing, and keeps those that are only slow. Method: a node's network

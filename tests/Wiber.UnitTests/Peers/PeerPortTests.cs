@@ -2,9 +2,9 @@ using System.Net;
 using Wiber.Client.Configuration;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Peers;
+namespace Wiber.NodeTests.Peers;
 
 /// <summary>Goal: the peer port of a node without credentials serves other nodes, and no web page.</summary>
 public sealed class PeerPortTests(SingleNode node) : IClassFixture<SingleNode>

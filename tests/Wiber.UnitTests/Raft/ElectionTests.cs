@@ -1,5 +1,5 @@
+using Wiber.Fixtures.Raft.Harness;
 using Wiber.Node.Raft;
-using Wiber.UnitTests.Raft.Harness;
 
 namespace Wiber.UnitTests.Raft;
 

@@ -1,6 +1,7 @@
+using Wiber.Fixtures;
+using Wiber.Fixtures.Raft.Harness;
 using Wiber.Node;
 using Wiber.Node.Raft;
-using Wiber.UnitTests.Raft.Harness;
 
 namespace Wiber.UnitTests.Raft;
 

@@ -1,4 +1,6 @@
 using System.Globalization;
+using Wiber.Fixtures;
+using Wiber.Fixtures.Raft.Harness;
 using Wiber.UnitTests.Raft.Harness;
 
 namespace Wiber.UnitTests.Raft;

@@ -3,15 +3,16 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Wiber.Client.Configuration;
+using Wiber.Fixtures.Released;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.NodeTests.Api.Kafka;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.PowerShell;
 using Wiber.PowerShell.Help;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
-using Wiber.UnitTests.Api.Kafka;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Released;
+namespace Wiber.NodeTests.Released;
 
 /// <summary>
 /// Goal: a later build offers every name of the last release, unless the changelog has an upgrade step that names it. Method: the

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Wiber.UnitTests.Released;
+namespace Wiber.Fixtures.Released;
 
 /// <summary>The names in the code spans of "Before you upgrade", in the changelog's section "Unreleased".</summary>
 internal sealed class UpgradeSteps

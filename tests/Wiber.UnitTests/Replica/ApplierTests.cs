@@ -1,11 +1,11 @@
 using System.Collections;
 using System.Runtime.CompilerServices;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
-using Wiber.UnitTests.Broker;
 using Wiber.UnitTests.Broker.Archiving;
 
 namespace Wiber.UnitTests.Replica;

@@ -1,3 +1,4 @@
+using Wiber.Fixtures;
 using Wiber.Simulation.Runs;
 
 namespace Wiber.UnitTests.Simulation;

@@ -1,3 +1,4 @@
+using Wiber.Fixtures;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Simulation.Storage;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Wiber.Node.Background.Retention;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Space;
-using Wiber.UnitTests.Client.Processes;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Storage;
 

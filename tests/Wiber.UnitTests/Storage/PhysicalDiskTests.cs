@@ -1,6 +1,6 @@
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
-using Wiber.UnitTests.Client.Processes;
+using Wiber.Testing;
 using static Wiber.UnitTests.Storage.StoreFixture;
 
 namespace Wiber.UnitTests.Storage;

@@ -1,3 +1,4 @@
+using Wiber.Fixtures;
 using Wiber.Testing.Histories;
 using Wiber.Testing.Linearizability;
 using Xunit.Abstractions;

@@ -1,3 +1,4 @@
+using Wiber.Fixtures;
 using Wiber.Testing.Linearizability;
 
 namespace Wiber.UnitTests.Testing;

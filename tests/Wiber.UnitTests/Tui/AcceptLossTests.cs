@@ -5,7 +5,7 @@ using Wiber.Protocol.Processes;
 using Wiber.Testing;
 using Wiber.Tui.CommandLine;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>The command succeeds only if the node confirms it. The test acts as the node.</summary>
 public sealed class AcceptLossTests : IDisposable

@@ -1,6 +1,6 @@
 using Wiber.Tui.Formatting;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>A timestamp that a wrong date has left in the future has no age.</summary>
 public sealed class AgeTests

@@ -2,7 +2,7 @@ using Wiber.Platform.Measuring;
 using Wiber.Tui.Bench;
 using Wiber.Tui.Formatting;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>Goal: the figures of a load are told whole, in every form. Method: known latencies.</summary>
 public sealed class BenchTests

@@ -4,7 +4,7 @@ using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
 using Wiber.Tui.CommandLine;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>
 /// Goal: arguments lead to the documented exit codes, with results on one stream and everything else on the other.

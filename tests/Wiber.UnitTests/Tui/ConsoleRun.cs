@@ -4,7 +4,7 @@ using Wiber.Testing;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>A run of the console within the test: arguments in, exit code and both outputs out.</summary>
 internal sealed record ConsoleRun(int ExitCode, string Output, string Error)

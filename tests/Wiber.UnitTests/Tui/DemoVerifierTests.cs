@@ -1,7 +1,7 @@
 using Wiber.Tui.Demo;
 using Wiber.Tui.Formatting;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>
 /// Goal: the demo notices every way in which what is there can differ from what was acknowledged, and nothing else.

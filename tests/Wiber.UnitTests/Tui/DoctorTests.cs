@@ -8,10 +8,10 @@ using Wiber.Client.Configuration;
 using Wiber.Node.Api;
 using Wiber.Platform.Processes;
 using Wiber.Protocol.Processes;
+using Wiber.Testing;
 using Wiber.Tui.CommandLine;
-using Wiber.UnitTests.Client.Processes;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>
 /// Goal: <c>wiber doctor</c> finds what is wrong, names it, and leaves nothing behind. Method: the whole command line on a cluster

@@ -10,17 +10,17 @@ using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Problems;
 using Wiber.Client.Security;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
+using Wiber.FrontEndTests.Tui;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Platform.Files;
 using Wiber.Testing;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
 using Wiber.Tui.Verbs;
-using Wiber.UnitTests.Api.Security;
-using Wiber.UnitTests.Client.Consuming;
-using Wiber.UnitTests.Client.Failover;
-using Wiber.UnitTests.Client.Processes;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.NodeTests.Tui;
 
 /// <summary><c>wiber doctor --watch</c> and its service, with a node that requires tokens.</summary>
 public sealed class DoctorWatchTests(GuardedNode node) : IClassFixture<GuardedNode>, IDisposable

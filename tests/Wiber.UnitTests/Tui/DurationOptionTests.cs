@@ -2,7 +2,7 @@ using System.CommandLine;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>Every option for a time takes the same durations.</summary>
 public sealed class DurationOptionTests

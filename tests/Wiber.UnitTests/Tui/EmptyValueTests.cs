@@ -2,7 +2,7 @@ using System.CommandLine;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>An unset shell variable never selects a default cluster, or all nodes, topics or messages.</summary>
 public sealed class EmptyValueTests

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Wiber.Tui.Demo;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>
 /// Goal: a failover ends only with the acknowledgement of a message that was sent after the kill.

@@ -1,4 +1,4 @@
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>A stream whose first write fails, as on a full disk on which somebody makes room then.</summary>
 internal sealed class FailsOnce : MemoryStream

@@ -3,11 +3,11 @@ using Microsoft.AspNetCore.Http;
 using Wiber.Admin.Configuration;
 using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
-using Wiber.UnitTests.Client.Failover;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>
 /// Goal: who follows a topic on a terminal sees the last messages and that more are waited for; a script gets what is new. Method:

@@ -6,7 +6,7 @@ using Wiber.Protocol.Api;
 using Wiber.Protocol.Text;
 using Wiber.Tui.Formatting;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.NodeTests.Tui;
 
 /// <summary>
 /// Goal: what people read is aligned, coloured only on demand, stable, and cannot steer their terminal.

@@ -1,7 +1,7 @@
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Verbs;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>Goal: the gateway listens where it is told to. Method: what GATEWAY_PORT may hold.</summary>
 public sealed class GatewayPlaceTests

@@ -1,11 +1,11 @@
 using Wiber.Admin.Configuration;
 using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
+using Wiber.Fixtures.Client.Consuming;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>
 /// Goal: <c>wiber receive --group</c> commits what was printed, all of it and nothing else. Method: the console within the test, a

@@ -1,12 +1,13 @@
 using System.Text;
 using Wiber.Client;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.FrontEndTests.Tui;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing.Jobs;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.NodeTests.Tui;
 
 /// <summary>Goal: the CLI explains a failed job after its worker has left. Method: one node, and a worker that fails one job.</summary>
 public sealed class JobViewTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable

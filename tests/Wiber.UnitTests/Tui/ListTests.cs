@@ -1,12 +1,14 @@
 using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Fixtures;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.FrontEndTests.Tui;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
 using Wiber.Tui.CommandLine;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.NodeTests.Tui;
 
 /// <summary>
 /// Goal: a pipe gets what a terminal shows, and a printed name selects its own item. Method: seeded topics, groups, queues and jobs on

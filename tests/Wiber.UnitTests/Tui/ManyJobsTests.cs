@@ -2,12 +2,13 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.FrontEndTests.Tui;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.NodeTests.Tui;
 
 /// <summary>Goal: lists, waits and changes are complete beyond one page. Method: one node, and a worker on the lease API.</summary>
 public sealed class ManyJobsTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable

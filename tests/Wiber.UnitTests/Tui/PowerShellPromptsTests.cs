@@ -1,7 +1,7 @@
 using System.Text;
 using Wiber.Tui.Handlers;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>The rules of the guard. Payloads.Tests.ps1 tests it with PowerShell.</summary>
 public sealed class PowerShellPromptsTests

@@ -2,13 +2,14 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Fixtures;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Text;
 using Wiber.Testing;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Verbs;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>
 /// Goal: the CLI reads the times and durations that it prints as the same value. Method: seeded values are printed by each view, in

@@ -3,14 +3,14 @@ using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.FrontEndTests.Tui;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Api.Groups;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
-using Wiber.UnitTests.Client.Processes;
-using static Wiber.UnitTests.Tui.StepProgram;
+using static Wiber.Fixtures.Tui.StepProgram;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.NodeTests.Tui;
 
 /// <summary>The streams, files and signals of a program that <c>wiber run</c> starts for a job.</summary>
 public sealed class ProgramJobTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable

@@ -1,9 +1,10 @@
 using System.Text.Json;
 using Wiber.Client;
+using Wiber.FrontEndTests.Tui;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Tui.CommandLine;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.NodeTests.Tui;
 
 public sealed class QueueScheduleTests(SingleNode node) : IClassFixture<SingleNode>
 {

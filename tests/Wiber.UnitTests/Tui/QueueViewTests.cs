@@ -1,13 +1,14 @@
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.FrontEndTests.Tui;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing.Jobs;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.NodeTests.Tui;
 
 /// <summary>Goal: a terminal shows queues and jobs by the user's names, and scripts get what was released. Method: the CLI and one node.</summary>
 public sealed class QueueViewTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable

@@ -1,9 +1,10 @@
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Fixtures.Client.Failover;
+using Wiber.Fixtures.Tui;
 using Wiber.Tui.Handlers;
-using Wiber.UnitTests.Client.Failover;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>A reply that fails neither fails a program that has succeeded nor blocks later requests.</summary>
 public sealed class ReplySenderTests

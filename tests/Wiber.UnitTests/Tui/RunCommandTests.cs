@@ -1,12 +1,13 @@
 using Wiber.Client.Api;
 using Wiber.Client.Security;
+using Wiber.FrontEndTests.Tui;
+using Wiber.NodeTests.Api.Jobs;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Testing.Jobs;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Formatting;
-using Wiber.UnitTests.Api.Jobs;
-using Wiber.UnitTests.Api.Security;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.NodeTests.Tui;
 
 /// <summary>The commands that retry, cancel and show runs, against a node that requires tokens.</summary>
 public sealed class RunCommandTests(GuardedNode node) : IClassFixture<GuardedNode>, IDisposable

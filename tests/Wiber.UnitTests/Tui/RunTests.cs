@@ -10,15 +10,17 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Configuration;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Messages;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Tui;
+using Wiber.FrontEndTests.Tui;
+using Wiber.NodeTests.Api.Jobs;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Handlers;
-using Wiber.UnitTests.Api.Jobs;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
-using static Wiber.UnitTests.Tui.StepProgram;
+using static Wiber.Fixtures.Tui.StepProgram;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.NodeTests.Tui;
 
 /// <summary>
 /// Goal: a program gets each message whole, its exit code decides, what it gives up can be looked at and sent back, and what it writes

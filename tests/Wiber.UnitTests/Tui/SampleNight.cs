@@ -3,12 +3,12 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Diagnostics;
+using Wiber.FrontEndTests.Tui.Monitor;
 using Wiber.Protocol.Api;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Workers;
-using Wiber.UnitTests.Tui.Monitor;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>A made-up cluster in the morning. After a bad night it has a stopped node, long names, large numbers and long errors.</summary>
 internal sealed class SampleNight(bool isBad)

@@ -1,6 +1,6 @@
-using Wiber.UnitTests.Raft.Transcripts.Runner;
+using Wiber.Fixtures.Raft.Transcripts.Runner;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>Compares what a user sees with a stored file. With WIBER_SCREENS=rewrite, it writes the file, to be read in the diff.</summary>
 internal static class ScreenFile

@@ -4,7 +4,7 @@ using Wiber.Client.Lifecycle;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Workers;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>Goal: services and their installers start the intended programs. Method: files in a temporary folder.</summary>
 public sealed class ServiceProgramTests : IDisposable

@@ -1,6 +1,6 @@
 using Wiber.Admin.Processes;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.Fixtures.Tui;
 
 /// <summary>The two words that start tests/helpers/Wiber.TestProgram. Its steps follow them.</summary>
 internal static class StepProgram

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Wiber.Client.Configuration;
 using Wiber.Platform.Processes;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>A command that finds its local cluster stopped names the configuration file and the remedy.</summary>
 public sealed class StoppedClusterTests : IDisposable

@@ -2,14 +2,15 @@ using System.CommandLine;
 using System.Text.Json;
 using Mono.Cecil;
 using Wiber.Client;
+using Wiber.FrontEndTests.Tui;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.PowerShell.Help;
 using Wiber.PowerShell.Pipeline;
 using Wiber.Testing;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.NodeTests.Tui;
 
 /// <summary>Goal: no user's text controls a terminal. Method: walk all commands and cmdlets, and read a hostile group from a node.</summary>
 public sealed class TerminalOutputTests(SingleNode node) : IClassFixture<SingleNode>

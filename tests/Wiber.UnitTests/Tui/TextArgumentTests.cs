@@ -2,10 +2,10 @@ using System.Text.Json;
 using Wiber.Admin.Configuration;
 using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Tui.CommandLine;
-using Wiber.UnitTests.Client.Failover;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>
 /// Goal: a text is sent as it was typed, whatever it begins with, and options stay options. Method: the console within the test and

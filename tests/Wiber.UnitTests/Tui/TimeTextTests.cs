@@ -1,7 +1,7 @@
 using Wiber.Client.Api;
 using Wiber.Tui.Formatting;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>What <c>wiber time</c> prints, for a healthy cluster and for one in which clocks are wrong.</summary>
 public sealed class TimeTextTests

@@ -1,13 +1,14 @@
 using Wiber.Client;
 using Wiber.Client.Api.Groups;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.FrontEndTests.Tui;
 using Wiber.Node.Broker;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.NodeTests.Tui;
 
 /// <summary>Goal: the CLI deletes any topic of a queue, and names what the queue loses.</summary>
 public sealed class TopicDeletionTests(SingleNode node) : IClassFixture<SingleNode>

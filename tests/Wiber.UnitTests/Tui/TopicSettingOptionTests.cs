@@ -2,7 +2,7 @@ using System.CommandLine;
 using Wiber.Client.Api;
 using Wiber.Tui.Verbs;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>A switch of a topic is enabled, disabled, or left unchanged.</summary>
 public sealed class TopicSettingOptionTests

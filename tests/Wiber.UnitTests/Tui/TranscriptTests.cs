@@ -1,12 +1,12 @@
 using System.Runtime.CompilerServices;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
+using Wiber.FrontEndTests.Tui.Monitor;
 using Wiber.Protocol.Api.Groups;
 using Wiber.Tui.Formatting;
 using Wiber.Tui.Verbs;
-using Wiber.UnitTests.Tui.Monitor;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>
 /// Goal: what the CLI's default views show in a terminal. Method: a made-up night is formatted at two widths, and compared with a file

@@ -1,6 +1,6 @@
 using Wiber.Tui.Terminal;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>
 /// Goal: after a failure nothing looks written. Method: a real buffering writer over a stream that fails once.

@@ -1,11 +1,12 @@
 using Wiber.Client;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.FrontEndTests.Tui;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Api.Groups;
 using Wiber.Tui.CommandLine;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
-using static Wiber.UnitTests.Tui.StepProgram;
+using static Wiber.Fixtures.Tui.StepProgram;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.NodeTests.Tui;
 
 /// <summary>A run in the CLI, from its start to its retry or cancellation.</summary>
 public sealed class WholeRunTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime

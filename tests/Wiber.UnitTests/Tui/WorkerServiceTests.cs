@@ -1,14 +1,14 @@
 using System.CommandLine;
 using System.Runtime.Versioning;
+using Wiber.Fixtures.Client.Setup;
 using Wiber.Platform;
+using Wiber.Testing;
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Terminal;
 using Wiber.Tui.Verbs;
 using Wiber.Tui.Workers;
-using Wiber.UnitTests.Client.Processes;
-using Wiber.UnitTests.Client.Setup;
 
-namespace Wiber.UnitTests.Tui;
+namespace Wiber.FrontEndTests.Tui;
 
 /// <summary>
 /// Goal: a worker becomes a service that has its token, and stops only after its shutdown grace. Method: a

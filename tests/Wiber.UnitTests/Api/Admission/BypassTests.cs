@@ -12,10 +12,10 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Protocol.Messages;
-using Wiber.UnitTests.Api.Security;
 
-namespace Wiber.UnitTests.Api.Admission;
+namespace Wiber.NodeTests.Api.Admission;
 
 /// <summary>
 /// Goal: a handler cannot change the cluster without admission. Method: the compiled node is searched for calls that propose to the

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
+using Wiber.Fixtures.Broker;
 using Wiber.Fuzz.Corpus;
 using Wiber.Node;
 using Wiber.Node.Api.Admission;
@@ -17,7 +18,6 @@ using Wiber.Node.Peers;
 using Wiber.Node.Raft;
 using Wiber.Platform.Security;
 using Wiber.Simulation.StateStore;
-using Wiber.UnitTests.Broker;
 
 namespace Wiber.UnitTests.Api.Admission;
 

@@ -4,14 +4,14 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Background;
 using Wiber.Node.Background.DiskSpace;
+using Wiber.NodeTests.Api.Kafka;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Kafka;
-using Wiber.UnitTests.Api.Kafka.Records;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Admission;
+namespace Wiber.NodeTests.Api.Admission;
 
 /// <summary>
 /// Goal: inside the reserve every protocol rejects producers with the cause, and everything else works. Method: one node whose
@@ -107,10 +107,14 @@ public sealed class DiskFullTests : IAsyncLifetime
     private async Task<KafkaError> ProduceAsync()
     {
         using KafkaWire wire = await KafkaWire.ConnectAsync(_node);
+        using var records = new RecordBatchWriter();
+        records.Begin(0, 1);
+        records.Add(0, 0, "key"u8, hasKey: true, "value"u8, hasValue: true, headerCount: 0);
+        records.End();
         var request = new ProduceRequest
         {
             Acks = -1,
-            TopicData = [new() { Name = "t", PartitionData = [new() { Records = RecordBatchWriterTests.Write(1) }] }],
+            TopicData = [new() { Name = "t", PartitionData = [new() { Records = records.Written.ToArray() }] }],
         };
         ProduceResponse response = await wire.CallAsync<ProduceResponse>(ProduceRequest.ApiKey, 9, request.Write);
         return (KafkaError)response.Responses[0].PartitionResponses[0].ErrorCode;

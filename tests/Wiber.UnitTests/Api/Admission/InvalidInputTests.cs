@@ -1,16 +1,16 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Fixtures.Client.Consuming;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Raft;
+using Wiber.NodeTests.Api.Kafka;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Messages;
-using Wiber.UnitTests.Api.Kafka;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Api.Admission;
+namespace Wiber.NodeTests.Api.Admission;
 
 /// <summary>
 /// Goal: no input reaches an invariant. Method: well-formed requests with invalid or extreme values go to a node, which fails the test

@@ -2,11 +2,11 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Compatibility.Lines;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.NodeTests.Api.Kafka;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Protocol.Security;
-using Wiber.UnitTests.Api.Kafka;
-using Wiber.UnitTests.Api.Security;
 
-namespace Wiber.UnitTests.Api.Admission;
+namespace Wiber.NodeTests.Api.Admission;
 
 /// <summary>
 /// Goal: every request of the Kafka, line and chat protocols is allowed to its role and denied below it; <see cref="AccessRulesTests"/>

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 
-namespace Wiber.UnitTests.Api.Admission;
+namespace Wiber.NodeTests.Api.Admission;
 
 /// <summary>A client of the line protocol or the chat.</summary>
 internal static class TextWire

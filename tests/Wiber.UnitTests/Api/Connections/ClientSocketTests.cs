@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
+using Wiber.Fixtures;
 using Wiber.Node.Api.Connections;
 using Wiber.Platform.Measuring;
 using Wiber.Testing;

@@ -1,8 +1,8 @@
 using System.IO.Pipelines;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Node.Api.Compatibility.Lines;
 using Wiber.Node.Api.Json;
 using Wiber.Platform.Measuring;
-using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Api.Connections;
 

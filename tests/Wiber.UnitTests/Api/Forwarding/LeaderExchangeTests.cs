@@ -1,11 +1,12 @@
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Wiber.Admin.Processes;
+using Wiber.Fixtures;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Node.Api.Forwarding;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Peers;
 using Wiber.Protocol.Transport;
-using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Api.Forwarding;
 

@@ -4,9 +4,9 @@ using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Groups;
+namespace Wiber.NodeTests.Api.Groups;
 
 /// <summary>
 /// Goal: attempts at a message are counted once each, whatever is repeated; after the last one the message is a dead letter with all

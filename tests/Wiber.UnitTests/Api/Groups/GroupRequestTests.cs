@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Groups;
+namespace Wiber.NodeTests.Api.Groups;
 
 /// <summary>
 /// Goal: requests about groups are taken up to the documented limits, and a refusal is for what is wrong and says so. Method: a

@@ -3,11 +3,11 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Client.Messages;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Messages;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Api.Groups;
+namespace Wiber.NodeTests.Api.Groups;
 
 /// <summary>A dead letter returns to the partition that it came from, if that still exists.</summary>
 public sealed class SendBackTests(SingleNode node) : IClassFixture<SingleNode>

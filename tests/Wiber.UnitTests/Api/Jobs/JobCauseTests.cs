@@ -7,14 +7,14 @@ using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Jobs;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Api.Groups;
 using Wiber.Protocol.Security;
 using Wiber.Testing;
 using Wiber.Testing.Jobs;
-using Wiber.UnitTests.Api.Security;
 
-namespace Wiber.UnitTests.Api.Jobs;
+namespace Wiber.NodeTests.Api.Jobs;
 
 /// <summary>Counting, selecting and searching failed jobs, against a node that requires tokens.</summary>
 public sealed class JobCauseTests(GuardedNode node) : IClassFixture<GuardedNode>, IDisposable

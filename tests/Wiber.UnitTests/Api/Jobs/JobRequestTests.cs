@@ -1,11 +1,11 @@
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Api.Jobs;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;
-using Wiber.UnitTests.Broker;
 
 namespace Wiber.UnitTests.Api.Jobs;
 

@@ -3,7 +3,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Testing;
 
-namespace Wiber.UnitTests.Api.Jobs;
+namespace Wiber.NodeTests.Api.Jobs;
 
 // Listing and steering jobs, and dead letters that are rejected or sent back.
 public sealed partial class LeaseTests

@@ -5,11 +5,11 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Raft;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Api;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Jobs;
+namespace Wiber.NodeTests.Api.Jobs;
 
 /// <summary>The lease route of a single node, used over plain HTTP. Each test has a queue and a topic of one name.</summary>
 public sealed partial class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime, IDisposable

@@ -2,10 +2,10 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Raft;
 using Wiber.Node.Replica;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Jobs;
+namespace Wiber.NodeTests.Api.Jobs;
 
 /// <summary>Appends the entries with which earlier releases created queues, and which admission rejects.</summary>
 internal static class OldQueues

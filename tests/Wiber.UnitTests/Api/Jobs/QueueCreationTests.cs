@@ -2,12 +2,12 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
+using Wiber.Fixtures.Client.Consuming;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Broker.Commands;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Jobs;
+namespace Wiber.NodeTests.Api.Jobs;
 
 /// <summary>Only a declaration creates a queue, and the queues that earlier releases stored without a policy run on.</summary>
 public sealed class QueueCreationTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable

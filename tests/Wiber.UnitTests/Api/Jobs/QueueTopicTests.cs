@@ -6,12 +6,12 @@ using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Model;
+using Wiber.NodeTests.Api.Kafka;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Protocol.Security;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Kafka;
-using Wiber.UnitTests.Api.Security;
 
-namespace Wiber.UnitTests.Api.Jobs;
+namespace Wiber.NodeTests.Api.Jobs;
 
 /// <summary>No command for topics or groups damages a queue silently.</summary>
 public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNode>, IAsyncLifetime, IDisposable

@@ -3,11 +3,11 @@ using System.Text;
 using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api.Groups;
+using Wiber.Fixtures.Client.Consuming;
 using Wiber.Protocol.Api;
 using Wiber.Testing;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Api.Jobs;
+namespace Wiber.NodeTests.Api.Jobs;
 
 /// <summary>Uses the routes of runs as an HTTP client does, and runs jobs step by step.</summary>
 internal sealed class RunBench(Uri node, string? token) : IDisposable

@@ -3,10 +3,10 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming.Queues;
 using Wiber.Client.Security;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Protocol.Security;
-using Wiber.UnitTests.Api.Security;
 
-namespace Wiber.UnitTests.Api.Jobs;
+namespace Wiber.NodeTests.Api.Jobs;
 
 /// <summary>Parents, runs across queues, and the schedules that start them.</summary>
 public sealed class RunRouteTests(GuardedNode node) : IClassFixture<GuardedNode>, IDisposable

@@ -1,11 +1,11 @@
 using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.NodeTests.Api.OpenApi;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Protocol.Security;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Api.Security;
 
-namespace Wiber.UnitTests.Api.Kafka;
+namespace Wiber.NodeTests.Api.Kafka;
 
 /// <summary>Goal: Kafka's ACL requests read and change the same rules that every other protocol enforces.</summary>
 public sealed class AclTests(GuardedNode node) : IClassFixture<GuardedNode>

@@ -3,9 +3,9 @@ using Wiber.Client.Api;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Replica;
-using static Wiber.UnitTests.Api.Kafka.KafkaConformance;
+using static Wiber.NodeTests.Api.Kafka.KafkaConformance;
 
-namespace Wiber.UnitTests.Api.Kafka;
+namespace Wiber.NodeTests.Api.Kafka;
 
 /// <summary>Topic configs, metadata, group ids and commits behave as in Kafka.</summary>
 public sealed class AdminConformanceTests(KafkaConformance kafka) : IClassFixture<KafkaConformance>

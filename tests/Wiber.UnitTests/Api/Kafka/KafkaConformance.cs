@@ -5,10 +5,10 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Broker;
 using Wiber.Node.Replica;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Kafka;
+namespace Wiber.NodeTests.Api.Kafka;
 
 /// <summary>A node with a Kafka port, and the requests that the conformance tests send to it.</summary>
 public sealed class KafkaConformance : IAsyncLifetime

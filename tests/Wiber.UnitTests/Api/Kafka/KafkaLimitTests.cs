@@ -4,10 +4,10 @@ using Wiber.Fuzz.Corpus;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Node.Api.Limits;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Kafka;
+namespace Wiber.NodeTests.Api.Kafka;
 
 /// <summary>
 /// Goal: the memory limits of cluster.toml and the idle timeout hold on the Kafka port. Method: a node with the smallest limits gets small

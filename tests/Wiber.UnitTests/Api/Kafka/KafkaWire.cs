@@ -4,10 +4,10 @@ using System.Text;
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Kafka;
+namespace Wiber.NodeTests.Api.Kafka;
 
 /// <summary>A connection to a node's Kafka port that sends requests as they are, without the checks of a client library.</summary>
 internal sealed class KafkaWire : IDisposable

@@ -4,10 +4,10 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Clock;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Kafka;
+namespace Wiber.NodeTests.Api.Kafka;
 
 /// <summary>
 /// Goal: no two producers have the same id. Method: blocks of entries that a clock times that stands still, and ids that many ask

@@ -4,9 +4,9 @@ using Wiber.Client;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Testing;
-using static Wiber.UnitTests.Api.Kafka.KafkaConformance;
+using static Wiber.NodeTests.Api.Kafka.KafkaConformance;
 
-namespace Wiber.UnitTests.Api.Kafka;
+namespace Wiber.NodeTests.Api.Kafka;
 
 /// <summary>Produce, Fetch and ListOffsets behave as in Kafka at their limits.</summary>
 public sealed class RecordConformanceTests(KafkaConformance kafka) : IClassFixture<KafkaConformance>

@@ -4,10 +4,10 @@ using System.Text;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Tokens;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Protocol.Security;
-using Wiber.UnitTests.Api.Security;
 
-namespace Wiber.UnitTests.Api.Kafka;
+namespace Wiber.NodeTests.Api.Kafka;
 
 /// <summary>
 /// Goal: Kafka clients log in with SCRAM and with SaslHandshake v0. Method: a client that follows RFC 5802 and shares no code

@@ -1,9 +1,9 @@
 using Wiber.Client.Configuration;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Kafka;
+namespace Wiber.NodeTests.Api.Kafka;
 
 /// <summary>cluster.toml limits the timeouts that Kafka clients request.</summary>
 public sealed class TimeoutLimitTests : IAsyncLifetime

@@ -2,11 +2,12 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using Wiber.Client.Configuration;
+using Wiber.Fixtures;
 using Wiber.Node.Api.Limits;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Limits;
+namespace Wiber.NodeTests.Api.Limits;
 
 /// <summary>
 /// What a node takes at a time is bounded: who comes when it is full is told so, and when to come back; when there is room again

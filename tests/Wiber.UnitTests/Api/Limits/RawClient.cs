@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 
-namespace Wiber.UnitTests.Api.Limits;
+namespace Wiber.NodeTests.Api.Limits;
 
 /// <summary>A client that sends and reads what it likes, as slow and broken ones do.</summary>
 internal sealed class RawClient : IDisposable

@@ -8,7 +8,7 @@ using Wiber.Node.Broker;
 using Wiber.Protocol.Messages;
 using Wiber.Testing;
 
-namespace Wiber.UnitTests.Api.OpenApi;
+namespace Wiber.NodeTests.Api.OpenApi;
 
 /// <summary>
 /// What a node really answers, against the schemas of the OpenAPI document: every property of an answer is in its schema, with

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Wiber.UnitTests.Api.OpenApi;
+namespace Wiber.NodeTests.Api.OpenApi;
 
 /// <summary>An OpenAPI document, with its references followed.</summary>
 internal sealed class OpenApiDocument

@@ -2,7 +2,7 @@ using System.Net;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 
-namespace Wiber.UnitTests.Api.OpenApi;
+namespace Wiber.NodeTests.Api.OpenApi;
 
 /// <summary>
 /// The OpenAPI document has the paths, methods and parameters that a node has, and no others. Paths are taken from what the node

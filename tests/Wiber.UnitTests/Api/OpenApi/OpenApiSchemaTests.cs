@@ -8,7 +8,7 @@ using Wiber.Client.Messages;
 using Wiber.Node.Api.Publishing;
 using Wiber.Protocol.Api;
 
-namespace Wiber.UnitTests.Api.OpenApi;
+namespace Wiber.NodeTests.Api.OpenApi;
 
 /// <summary>
 /// The schemas of the OpenAPI document against the documents of the client library, as its serializer writes them, and the codes

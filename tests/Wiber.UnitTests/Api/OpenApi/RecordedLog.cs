@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 
-namespace Wiber.UnitTests.Api.OpenApi;
+namespace Wiber.Fixtures.Api.OpenApi;
 
 /// <summary>Keeps the messages that a node or one of its parts logs.</summary>
 internal sealed class RecordedLog : ILogger, ILoggerFactory

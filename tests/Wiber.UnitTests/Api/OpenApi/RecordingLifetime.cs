@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Wiber.Node.Api.Cluster;
 
-namespace Wiber.UnitTests.Api.OpenApi;
+namespace Wiber.NodeTests.Api.OpenApi;
 
 /// <summary>Takes the place of the process for a node that runs inside the test.</summary>
 internal sealed class RecordingLifetime : INodeLifetime

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Wiber.UnitTests.Api.OpenApi;
+namespace Wiber.NodeTests.Api.OpenApi;
 
 /// <summary>
 /// Holds JSON against the part of JSON Schema (2020-12) that the OpenAPI document uses. Stricter in one thing: a property that an

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Admin.Processes;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
+using Wiber.Fixtures.Api.OpenApi;
 using Wiber.Node.Api;
 using Wiber.Node.Api.Cluster;
 using Wiber.Node.Api.Tokens;
@@ -19,7 +20,7 @@ using Wiber.Node.Storage;
 using Wiber.Platform.Backups;
 using Wiber.Testing;
 
-namespace Wiber.UnitTests.Api.OpenApi;
+namespace Wiber.NodeTests.Api.OpenApi;
 
 /// <summary>A cluster of one node within this process, and the OpenAPI document that it serves.</summary>
 public class SingleNode : IAsyncLifetime

@@ -6,12 +6,13 @@ using System.Text.Json;
 using Wiber.Admin.Reading;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Fixtures;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Messages;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Ordering;
+namespace Wiber.NodeTests.Api.Ordering;
 
 /// <summary>
 /// Goal: reads with <c>order=timestamp</c> give every message once, sorted but for those marked late, the same over long poll,

@@ -3,10 +3,10 @@ using Wiber.Admin.Reading;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Publishing;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Messages;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Publishing;
+namespace Wiber.NodeTests.Api.Publishing;
 
 /// <summary>Conditions and current values, as a client of one node sees them.</summary>
 public sealed class ConditionalPublishTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime

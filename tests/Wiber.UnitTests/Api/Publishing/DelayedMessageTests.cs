@@ -1,19 +1,20 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Fixtures;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.Writes;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
+using Wiber.NodeTests.Api.OpenApi;
+using Wiber.NodeTests.Background;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Messages;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Background;
 
-namespace Wiber.UnitTests.Api.Publishing;
+namespace Wiber.NodeTests.Api.Publishing;
 
 /// <summary>
 /// Goal: a message with a delay is delivered at its time, once and as it was sent, unless it is cancelled. Method: a node of its own,

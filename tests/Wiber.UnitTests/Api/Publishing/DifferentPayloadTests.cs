@@ -4,13 +4,13 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Publishing;
 using Wiber.Client.Security;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Security;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Security;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Api.Publishing;
+namespace Wiber.NodeTests.Api.Publishing;
 
 /// <summary>An id that belongs to another payload is an error, unless the sender keeps the first message.</summary>
 public sealed class DifferentPayloadTests(GuardedNode node) : IClassFixture<GuardedNode>

@@ -3,14 +3,14 @@ using System.Net.Http.Headers;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Fixtures.Client;
 using Wiber.Node.Broker;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Messages;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client;
 
-namespace Wiber.UnitTests.Api.Publishing;
+namespace Wiber.NodeTests.Api.Publishing;
 
 /// <summary>
 /// Goal: a large publish is sent encoded, and has the same effect and results as its JSON form. Method: a real node.
@@ -30,7 +30,7 @@ public sealed class EncodedPublishTests(SingleNode node) : IClassFixture<SingleN
         string topic = await CreateAsync(partitions);
         OutgoingMessage[] messages =
         [
-            .. ((IEnumerable<OutgoingMessage>)SingleMessageTests.Messages),
+            .. ((IEnumerable<OutgoingMessage>)SampleMessages.All),
             .. Enumerable.Range(0, 200).Select(i => OutgoingMessage.Text($"{i}") with { Key = i % 7 == 0 ? null : $"k{i % 20}" }),
             OutgoingMessage.Text("empty key") with { Key = "" },
         ];

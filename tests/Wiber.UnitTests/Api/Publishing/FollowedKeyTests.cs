@@ -8,13 +8,13 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
+using Wiber.NodeTests.Api.OpenApi;
+using Wiber.NodeTests.Background;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Messages;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Background;
 
-namespace Wiber.UnitTests.Api.Publishing;
+namespace Wiber.NodeTests.Api.Publishing;
 
 /// <summary>In a compacted topic, a write replaces the value of its key in whichever partition it is.</summary>
 public sealed class FollowedKeyTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime

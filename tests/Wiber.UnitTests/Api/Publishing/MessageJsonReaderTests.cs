@@ -1,6 +1,7 @@
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Fixtures;
 using Wiber.Node.Api.Problems;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background.Writes;

@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Wiber.Client.Configuration;
+using Wiber.Fixtures;
 using Wiber.Node.Api;
 using Wiber.Node.Api.Connections;
 using Wiber.Node.Api.Limits;

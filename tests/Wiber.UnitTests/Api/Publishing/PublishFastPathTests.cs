@@ -1,9 +1,9 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Wiber.UnitTests.Api.Limits;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.Limits;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Publishing;
+namespace Wiber.NodeTests.Api.Publishing;
 
 /// <summary>
 /// Goal: a busy client cannot tell which way its messages took. Method: one connection asks so much that it gets a thread, and then

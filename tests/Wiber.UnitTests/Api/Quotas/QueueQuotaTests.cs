@@ -3,11 +3,11 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
 using Wiber.Node.Broker.Model;
+using Wiber.NodeTests.Api.Jobs;
 using Wiber.Protocol.Security;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Jobs;
 
-namespace Wiber.UnitTests.Api.Quotas;
+namespace Wiber.NodeTests.Api.Quotas;
 
 /// <summary>Goal: a team's quotas cover its queues, whichever of its tokens declared them and however a job waits.</summary>
 public sealed class QueueQuotaTests(TeamsNode node) : IClassFixture<TeamsNode>

@@ -1,6 +1,7 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Api.Kafka;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
@@ -12,12 +13,11 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Clock;
+using Wiber.NodeTests.Api.Kafka;
 using Wiber.Protocol.Messages;
 using Wiber.Simulation.StateStore;
-using Wiber.UnitTests.Api.Kafka;
-using Wiber.UnitTests.Broker;
 
-namespace Wiber.UnitTests.Api.Quotas;
+namespace Wiber.NodeTests.Api.Quotas;
 
 // How the protocols apply the rules that the simulator's quota drill checks.
 public sealed partial class QuotaTests

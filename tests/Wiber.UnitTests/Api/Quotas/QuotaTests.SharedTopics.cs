@@ -3,11 +3,11 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Background.Delays;
+using Wiber.NodeTests.Api.Kafka;
+using Wiber.NodeTests.Api.Kafka.Transactions;
 using Wiber.Protocol.Messages;
-using Wiber.UnitTests.Api.Kafka;
-using Wiber.UnitTests.Api.Kafka.Transactions;
 
-namespace Wiber.UnitTests.Api.Quotas;
+namespace Wiber.NodeTests.Api.Quotas;
 
 public sealed partial class QuotaTests
 {

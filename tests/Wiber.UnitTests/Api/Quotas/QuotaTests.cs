@@ -8,12 +8,12 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Quotas;
 using Wiber.Node.Broker.Model;
+using Wiber.NodeTests.Api.Kafka;
+using Wiber.NodeTests.Api.Kafka.Transactions;
+using Wiber.NodeTests.Api.Limits;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Kafka;
-using Wiber.UnitTests.Api.Kafka.Transactions;
-using Wiber.UnitTests.Api.Limits;
 
-namespace Wiber.UnitTests.Api.Quotas;
+namespace Wiber.NodeTests.Api.Quotas;
 
 /// <summary>Goal: a team that exhausts a resource stops no other team, and an admin can see and undo it.</summary>
 public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode>

@@ -3,7 +3,7 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
 using Wiber.Node.Broker.Model;
 
-namespace Wiber.UnitTests.Api.Quotas;
+namespace Wiber.NodeTests.Api.Quotas;
 
 /// <summary>Goal: the records of jobs stay within the quota of their queue's owner, and the jobs are acknowledged anyway.</summary>
 public sealed class RecordQuotaTests(TeamsNode node) : IClassFixture<TeamsNode>

@@ -5,12 +5,12 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Broker.Model;
+using Wiber.NodeTests.Api.Kafka;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Messages;
-using Wiber.UnitTests.Api.Kafka;
-using Wiber.UnitTests.Api.Security;
 
-namespace Wiber.UnitTests.Api.Quotas;
+namespace Wiber.NodeTests.Api.Quotas;
 
 /// <summary>A node with limits that a team without quotas reaches within <see cref="Attempts"/> requests.</summary>
 public sealed class TeamsNode : GuardedNode

@@ -2,10 +2,10 @@ using System.Text;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Reading;
+namespace Wiber.NodeTests.Api.Reading;
 
 /// <summary>
 /// Goal: who reads a partition in batches gets each message once and as it was published, beside other readers, and can keep it.

@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Messages;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Reading;
+namespace Wiber.NodeTests.Api.Reading;
 
 public sealed class PooledFetchTests(SingleNode node) : IClassFixture<SingleNode>
 {

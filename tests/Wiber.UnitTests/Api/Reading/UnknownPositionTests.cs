@@ -2,11 +2,11 @@ using System.Net;
 using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Messages;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Api.Reading;
+namespace Wiber.NodeTests.Api.Reading;
 
 /// <summary>
 /// Goal: a reader whose position is of another cluster, such as one that was founded anew, gets a final answer with the reason,

@@ -1,12 +1,12 @@
 using System.Text.Json.Nodes;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Protocol.Api;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Security;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Api.Reading;
+namespace Wiber.NodeTests.Api.Reading;
 
 /// <summary><c>POST /v1/wait</c> with the token of a team.</summary>
 public sealed class WaitTests(GuardedNode node) : IClassFixture<GuardedNode>, IDisposable

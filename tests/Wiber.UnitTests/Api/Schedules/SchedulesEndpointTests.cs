@@ -5,12 +5,12 @@ using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Schedules;
+using Wiber.NodeTests.Api.OpenApi;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Protocol.Api;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Api.Security;
 
-namespace Wiber.UnitTests.Api.Schedules;
+namespace Wiber.NodeTests.Api.Schedules;
 
 /// <summary>Schedules through the client library, on a node with tokens.</summary>
 public sealed class SchedulesEndpointTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNode>, IDisposable

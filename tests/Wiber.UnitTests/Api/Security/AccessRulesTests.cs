@@ -6,7 +6,7 @@ using Wiber.Client.Security;
 using Wiber.Node;
 using Wiber.Node.Api.Security;
 
-namespace Wiber.UnitTests.Api.Security;
+namespace Wiber.NodeTests.Api.Security;
 
 /// <summary>
 /// Goal: where tokens are on, no endpoint is open but those that say how healthy a node is.

@@ -1,8 +1,8 @@
 using System.Net;
 using Wiber.Client.Security;
+using Wiber.Fixtures.Api.OpenApi;
 using Wiber.Node.Api.Security;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
 namespace Wiber.UnitTests.Api.Security;
 

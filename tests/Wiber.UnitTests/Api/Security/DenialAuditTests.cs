@@ -3,7 +3,7 @@ using System.Net.Http.Headers;
 using Wiber.Client;
 using Wiber.Client.Api;
 
-namespace Wiber.UnitTests.Api.Security;
+namespace Wiber.NodeTests.Api.Security;
 
 /// <summary>Goal: every denial is in the audit log once, with the denied name, wherever the request has that name.</summary>
 public sealed class DenialAuditTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNode>

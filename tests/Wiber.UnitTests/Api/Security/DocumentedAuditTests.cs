@@ -4,10 +4,10 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.NodeTests.Api.Kafka;
 using Wiber.Protocol.Security;
-using Wiber.UnitTests.Api.Kafka;
 
-namespace Wiber.UnitTests.Api.Security;
+namespace Wiber.NodeTests.Api.Security;
 
 /// <summary>Goal: a node writes the audit log that docs/guides/security.md shows.</summary>
 public sealed class DocumentedAuditTests(GuardedNode node) : IClassFixture<GuardedNode>

@@ -2,12 +2,12 @@ using System.Net.Http.Headers;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Node.Peers;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Platform.Security;
 using Wiber.Protocol.Security;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Security;
+namespace Wiber.NodeTests.Api.Security;
 
 /// <summary>
 /// A node within this process that wants tokens, and a token of each role; <see cref="SingleNode.Http"/> is an admin's.

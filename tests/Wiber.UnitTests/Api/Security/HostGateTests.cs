@@ -3,10 +3,10 @@ using System.Net.WebSockets;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Wiber.Client.Configuration;
-using Wiber.UnitTests.Api.Limits;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.Limits;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Security;
+namespace Wiber.NodeTests.Api.Security;
 
 /// <summary>
 /// Goal: a page of the internet whose name was pointed at this machine reads nothing of a node there, and ordinary clients and

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Security;
+namespace Wiber.NodeTests.Api.Security;
 
 /// <summary>
 /// Goal: a web page that this machine serves can use the whole API, and no other page anything of it. Method: what browsers send for

@@ -3,10 +3,10 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.NodeTests.Api.Kafka;
 using Wiber.Protocol.Security;
-using Wiber.UnitTests.Api.Kafka;
 
-namespace Wiber.UnitTests.Api.Security;
+namespace Wiber.NodeTests.Api.Security;
 
 /// <summary>
 /// Goal: the write role works with its team's jobs, only the admin role manages queues, and a denial names what is missing.

@@ -8,15 +8,15 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Tokens;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Platform.Backups;
 using Wiber.Platform.Security;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Files;
 using Wiber.Protocol.Security;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Security;
+namespace Wiber.NodeTests.Api.Security;
 
 /// <summary>Goal: tokens and revocations are replicated state, without secrets. Method: one node in this process.</summary>
 public sealed class ReplicatedTokenTests(GuardedNode node) : IClassFixture<GuardedNode>

@@ -11,14 +11,14 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Hosting;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.NodeTests.Api.Kafka;
+using Wiber.NodeTests.Api.Kafka.Transactions;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Security;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Kafka;
-using Wiber.UnitTests.Api.Kafka.Transactions;
-using static Wiber.UnitTests.Api.Security.TwoTeamsNode;
+using static Wiber.NodeTests.Api.Security.TwoTeamsNode;
 
-namespace Wiber.UnitTests.Api.Security;
+namespace Wiber.NodeTests.Api.Security;
 
 /// <summary>
 /// Goal: a team's token neither reveals nor reaches another team's topics and groups, and a monitoring token reads no message.

@@ -9,15 +9,15 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Tokens;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
+using Wiber.NodeTests.Api.Jobs;
+using Wiber.NodeTests.Api.Kafka;
+using Wiber.NodeTests.Api.Kafka.Transactions;
 using Wiber.Platform.Security;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Security;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Jobs;
-using Wiber.UnitTests.Api.Kafka;
-using Wiber.UnitTests.Api.Kafka.Transactions;
 
-namespace Wiber.UnitTests.Api.Security;
+namespace Wiber.NodeTests.Api.Security;
 
 /// <summary>Goal: routine work with a team's token stops nothing silently. Method: one node in this process.</summary>
 public sealed class TokenRotationTests(GuardedNode node) : IClassFixture<GuardedNode>, IDisposable

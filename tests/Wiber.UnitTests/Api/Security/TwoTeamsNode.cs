@@ -4,12 +4,12 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Security;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker;
+using Wiber.NodeTests.Api.Jobs;
+using Wiber.NodeTests.Api.Kafka;
+using Wiber.NodeTests.Api.Kafka.Transactions;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Jobs;
-using Wiber.UnitTests.Api.Kafka;
-using Wiber.UnitTests.Api.Kafka.Transactions;
 
-namespace Wiber.UnitTests.Api.Security;
+namespace Wiber.NodeTests.Api.Security;
 
 /// <summary>
 /// A node on which the team "bank" has something of everything that <see cref="GuardedNode.TeamToken"/>, of the team "shop",

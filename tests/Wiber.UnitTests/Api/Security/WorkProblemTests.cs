@@ -5,13 +5,13 @@ using Wiber.Client.Api.Groups;
 using Wiber.Client.Diagnostics;
 using Wiber.Client.Problems;
 using Wiber.Client.Security;
+using Wiber.Fixtures.Client.Consuming;
 using Wiber.Node.Api.Cluster;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Api.Groups;
 using Wiber.Testing;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Api.Security;
+namespace Wiber.NodeTests.Api.Security;
 
 /// <summary>Dead jobs and expiring tokens are warnings until they are resolved, and each token sees only its part.</summary>
 public sealed class WorkProblemTests(GuardedNode node) : IClassFixture<GuardedNode>

@@ -2,10 +2,10 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Topics;
+namespace Wiber.NodeTests.Api.Topics;
 
 /// <summary>The settings and rules of compacted topics, as a client of one node sees them.</summary>
 public sealed class CompactedTopicTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime

@@ -1,13 +1,14 @@
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Fixtures;
+using Wiber.Fixtures.Client.Consuming;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Api.Topics;
+namespace Wiber.NodeTests.Api.Topics;
 
 /// <summary>A node deletes finished messages, and reports the loss of unfinished ones.</summary>
 [Sleeps]

@@ -2,6 +2,7 @@ using System.Globalization;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Background;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Background.DiskSpace;
@@ -16,7 +17,6 @@ using Wiber.Node.Replica;
 using Wiber.Protocol.Messages;
 using Wiber.Simulation.StateStore;
 using Wiber.Simulation.Storage;
-using Wiber.UnitTests.Broker;
 
 namespace Wiber.UnitTests.Background.Delays;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Api;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Background.Delays;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
@@ -12,7 +13,6 @@ using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Protocol.Api;
 using Wiber.Simulation.Storage;
-using Wiber.UnitTests.Broker;
 
 namespace Wiber.UnitTests.Background.Delays;
 

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Background.Digests;
 using Wiber.Node.Background.Recovery;
 using Wiber.Node.Broker.StateStore;
@@ -7,7 +8,6 @@ using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Repair;
-using Wiber.UnitTests.Broker;
 using Wiber.UnitTests.Broker.Archiving;
 using Wiber.UnitTests.Storage;
 

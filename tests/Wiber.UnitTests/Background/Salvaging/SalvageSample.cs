@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Background.Archiving;
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Broker;
@@ -14,7 +15,6 @@ using Wiber.Node.Storage.Archive;
 using Wiber.Node.Storage.Space;
 using Wiber.Protocol.Messages;
 using Wiber.Simulation.Storage;
-using Wiber.UnitTests.Broker;
 using Wiber.UnitTests.Broker.Archiving;
 
 namespace Wiber.UnitTests.Background.Salvaging;

@@ -1,6 +1,7 @@
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Backups;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Jobs;
@@ -13,7 +14,6 @@ using Wiber.Node.Raft;
 using Wiber.Node.Storage;
 using Wiber.Node.Storage.Archive;
 using Wiber.Platform.Backups;
-using Wiber.UnitTests.Broker;
 using Wiber.UnitTests.Broker.Archiving;
 using Wiber.UnitTests.Broker.Reading;
 using Wiber.UnitTests.Storage;

@@ -1,4 +1,5 @@
 using System.Text;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Background.Backups;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;

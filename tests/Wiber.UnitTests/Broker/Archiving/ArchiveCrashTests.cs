@@ -1,4 +1,6 @@
 using System.Text;
+using Wiber.Fixtures;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;

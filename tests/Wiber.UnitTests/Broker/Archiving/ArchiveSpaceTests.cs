@@ -1,5 +1,6 @@
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Background.Archiving;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Background.Archiving;
 using Wiber.Node.Broker.Archiving;
 using Wiber.Node.Broker.Commands;

@@ -1,3 +1,4 @@
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Background.Archiving;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Messages;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Reading;

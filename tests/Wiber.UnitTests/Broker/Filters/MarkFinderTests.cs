@@ -1,4 +1,5 @@
 using System.Text;
+using Wiber.Fixtures;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.UnitTests.Broker.Filters;

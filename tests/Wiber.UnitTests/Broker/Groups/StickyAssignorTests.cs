@@ -1,3 +1,4 @@
+using Wiber.Fixtures;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using Wiber.Client.Messages;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;

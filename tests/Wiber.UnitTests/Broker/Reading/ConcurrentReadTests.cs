@@ -1,3 +1,4 @@
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;

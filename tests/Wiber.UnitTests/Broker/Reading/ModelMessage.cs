@@ -1,4 +1,5 @@
 using System.Text;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 

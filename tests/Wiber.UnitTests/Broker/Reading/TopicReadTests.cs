@@ -1,4 +1,6 @@
 using System.Runtime.CompilerServices;
+using Wiber.Fixtures;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;

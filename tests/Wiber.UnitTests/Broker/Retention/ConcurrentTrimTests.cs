@@ -1,4 +1,5 @@
 using System.Globalization;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;

@@ -1,4 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Wiber.Fixtures;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Broker.StateStore;

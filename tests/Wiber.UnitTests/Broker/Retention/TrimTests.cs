@@ -1,3 +1,4 @@
+using Wiber.Fixtures.Broker;
 using Wiber.Node;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;

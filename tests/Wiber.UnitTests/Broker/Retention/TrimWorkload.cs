@@ -1,3 +1,4 @@
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Simulation.StateStore;
 

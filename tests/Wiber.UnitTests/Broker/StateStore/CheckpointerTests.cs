@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Indexes;
 using Wiber.Node.Broker.Model;

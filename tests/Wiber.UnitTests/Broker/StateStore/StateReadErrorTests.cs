@@ -6,7 +6,7 @@ using Wiber.Node.Broker.StateStore;
 using Wiber.Node.Broker.StateStore.Sqlite;
 using Wiber.Node.Raft;
 using Wiber.Node.Storage;
-using Wiber.UnitTests.Client.Processes;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Broker.StateStore;
 

@@ -1,4 +1,5 @@
 using Wiber.Client.Api;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;

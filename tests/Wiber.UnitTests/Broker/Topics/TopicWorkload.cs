@@ -1,3 +1,4 @@
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;

@@ -3,9 +3,9 @@ using Wiber.Admin.Diagnostics.Alerts;
 using Wiber.Client.Consuming;
 using Wiber.Client.Diagnostics;
 using Wiber.Client.Problems;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Testing;
-using Wiber.UnitTests.Client.Consuming;
-using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Alerts;
 

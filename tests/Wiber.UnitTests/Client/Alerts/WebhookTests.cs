@@ -6,11 +6,11 @@ using Wiber.Admin.Diagnostics.Alerts;
 using Wiber.Client.Api;
 using Wiber.Client.Diagnostics;
 using Wiber.Client.Transport;
+using Wiber.Fixtures.Client.Failover;
+using Wiber.FrontEndTests.Tui;
 using Wiber.Tui.CommandLine;
-using Wiber.UnitTests.Client.Failover;
-using Wiber.UnitTests.Tui;
 
-namespace Wiber.UnitTests.Client.Alerts;
+namespace Wiber.FrontEndTests.Client.Alerts;
 
 /// <summary>Each chat service gets the body that it documents, and a failure reveals its cause but no secret.</summary>
 public sealed class WebhookTests

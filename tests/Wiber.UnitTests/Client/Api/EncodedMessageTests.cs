@@ -3,11 +3,11 @@ using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Messages;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client.Api;
+namespace Wiber.NodeTests.Client.Api;
 
 /// <summary>
 /// Goal: a message that comes as it is stored says the same as one that comes as JSON, to the last field. Method: a real node is asked

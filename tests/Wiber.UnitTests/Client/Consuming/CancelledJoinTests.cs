@@ -1,10 +1,11 @@
 using Wiber.Client;
 using Wiber.Client.Consuming;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Failover;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.NodeTests.Client.Consuming;
 
 /// <summary>A consumer that is stopped while its join is in flight. A proxy before a real node cancels it at that moment.</summary>
 public sealed class CancelledJoinTests(SingleNode node) : IClassFixture<SingleNode>

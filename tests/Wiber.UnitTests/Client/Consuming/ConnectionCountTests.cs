@@ -5,11 +5,12 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Client.Reading;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Api;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Failover;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.NodeTests.Client.Consuming;
 
 /// <summary>A client's connections do not grow with its partitions or waiting requests. A proxy before a real node counts them.</summary>
 public sealed class ConnectionCountTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable

@@ -3,12 +3,12 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Security;
+using Wiber.NodeTests.Api.Jobs;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Protocol.Security;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Jobs;
-using Wiber.UnitTests.Api.Security;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.NodeTests.Client.Consuming;
 
 public sealed class DeclaredQueueTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNode>, IDisposable
 {

@@ -3,10 +3,11 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.NodeTests.Client.Consuming;
 
 /// <summary>Jobs that are started with a delay, and delayed messages that are published to a declared queue's topic.</summary>
 public sealed class DelayedJobTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable

@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Client.Reading;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Protocol.Api;
 using Wiber.UnitTests.Client.Failover;
 

@@ -3,9 +3,10 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.NodeTests.Client.Consuming;
 
 /// <summary>
 /// Goal: a slow message may finish, a hanging one fails, and a crash counts only against the message that caused it. Method: consumers of

@@ -1,4 +1,4 @@
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.Fixtures.Client.Consuming;
 
 /// <summary>What a consumer asks a node for.</summary>
 internal enum GroupRequest

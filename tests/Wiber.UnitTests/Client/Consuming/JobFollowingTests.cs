@@ -9,11 +9,11 @@ using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Api.Groups;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.NodeTests.Client.Consuming;
 
 /// <summary>Goal: a follower gets each line of a job once, or a gap in its place. Method: real workers on a real node.</summary>
 public sealed class JobFollowingTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime, IDisposable

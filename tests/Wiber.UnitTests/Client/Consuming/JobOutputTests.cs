@@ -4,13 +4,13 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Security;
+using Wiber.NodeTests.Api.Jobs;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Protocol.Security;
 using Wiber.Testing;
 using Wiber.Tui.Handlers;
-using Wiber.UnitTests.Api.Jobs;
-using Wiber.UnitTests.Api.Security;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.NodeTests.Client.Consuming;
 
 /// <summary>Each test uses one name for its topic, its queue and a token that is limited to them.</summary>
 public sealed class JobOutputTests(TwoTeamsNode node) : IClassFixture<TwoTeamsNode>, IDisposable

@@ -5,15 +5,16 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Node.Raft;
+using Wiber.NodeTests.Api.Jobs;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Api.Groups;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Jobs;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Failover;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.NodeTests.Client.Consuming;
 
 /// <summary>What users can find out about a job. Each test has a queue and a topic of one name.</summary>
 public sealed class JobRecordTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable

@@ -2,12 +2,13 @@ using System.Net;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Protocol.Api;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Failover;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.NodeTests.Client.Consuming;
 
 /// <summary>A start is one request, and the node checks the queue with it: on the publish connection, and on the queue's route.</summary>
 public sealed class JobStartTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable

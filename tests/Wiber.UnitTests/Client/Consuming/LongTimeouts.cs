@@ -1,6 +1,6 @@
 using Wiber.Client;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.Fixtures.Client.Consuming;
 
 /// <summary>Timeouts that a busy machine does not reach.</summary>
 internal static class LongTimeouts

@@ -2,9 +2,10 @@ using System.Collections.Concurrent;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.NodeTests.Client.Consuming;
 
 /// <summary>
 /// Goal: messages of one partition are worked on in parallel and each key in order, and nothing is committed before it is done. Method:

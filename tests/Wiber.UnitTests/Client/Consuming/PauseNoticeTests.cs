@@ -4,9 +4,9 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.NodeTests.Client.Consuming;
 
 /// <summary>Whatever stands still because of a pause names the pause.</summary>
 public sealed class PauseNoticeTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable

@@ -6,8 +6,9 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Protocol.Api;
-using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Consuming;
 

@@ -3,10 +3,11 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.NodeTests.Client.Consuming;
 
 /// <summary>Queue workers of an in-process node. Each test uses one name for its topic and its queue.</summary>
 public sealed class QueueWorkerTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable

@@ -2,9 +2,10 @@ using System.Collections.Concurrent;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.NodeTests.Client.Consuming;
 
 /// <summary>
 /// Goal: a message that fails is tried again in its order, as often as asked, and then keeps nobody. Method: consumers of a real node.

@@ -4,9 +4,10 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
 using Wiber.Client.Consuming.Queues;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.NodeTests.Client.Consuming;
 
 /// <summary>Starting, listing and awaiting runs with the client, against one node.</summary>
 public sealed class RunClientTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime

@@ -4,9 +4,9 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Wiber.Client.Api.Groups;
-using Wiber.UnitTests.Client.Failover;
+using Wiber.Fixtures.Client.Failover;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.Fixtures.Client.Consuming;
 
 /// <summary>
 /// A node with one topic and a group of one member. It answers as a node does, as far as that member can see; a test may script

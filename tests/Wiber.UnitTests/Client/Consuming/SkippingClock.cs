@@ -1,6 +1,6 @@
 using Wiber.Client;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.Fixtures.Client.Consuming;
 
 /// <summary>
 /// A clock for clients on real sockets. It runs in real time, so short backoffs end by themselves, and a test reaches a long timeout

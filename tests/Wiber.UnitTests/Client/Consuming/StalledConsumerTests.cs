@@ -8,11 +8,12 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Client.Hosting;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Failover;
 
-namespace Wiber.UnitTests.Client.Consuming;
+namespace Wiber.NodeTests.Client.Consuming;
 
 /// <summary>A consumer reports when it cannot fetch, and only then. A proxy before a real node fails or delays its requests.</summary>
 public sealed class StalledConsumerTests(SingleNode node) : IClassFixture<SingleNode>

@@ -1,7 +1,8 @@
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
-using Wiber.UnitTests.Client.Failover;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Consuming;
 

@@ -2,6 +2,7 @@ using Wiber.Admin.Members;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Lifecycle;
+using Wiber.Fixtures.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Failover;
 

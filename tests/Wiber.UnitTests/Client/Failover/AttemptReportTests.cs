@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Transport;
+using Wiber.Fixtures.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Failover;
 

@@ -5,9 +5,10 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Transport;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Node.Api.Publishing;
 using Wiber.Protocol.Transport;
-using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 

@@ -2,7 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using Wiber.Client;
 using Wiber.Client.Transport;
-using Wiber.UnitTests.Client.Processes;
+using Wiber.Fixtures.Client.Failover;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Failover;
 

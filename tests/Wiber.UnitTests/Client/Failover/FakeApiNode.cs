@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http;
 using Wiber.Platform.Security;
 using Wiber.Protocol.Messages;
 
-namespace Wiber.UnitTests.Client.Failover;
+namespace Wiber.Fixtures.Client.Failover;
 
 /// <summary>A node's HTTP API on a loopback port, a free one if none is given; the test decides what it answers.</summary>
 internal sealed class FakeApiNode : IAsyncDisposable

@@ -1,4 +1,5 @@
 using Wiber.Client;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Failover;

@@ -1,4 +1,4 @@
-namespace Wiber.UnitTests.Client.Failover;
+namespace Wiber.Fixtures.Client.Failover;
 
 /// <summary>A clock that only <see cref="Advance"/> moves. Timers fire on the thread that calls it.</summary>
 internal sealed class ManualClock : TimeProvider

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Wiber.Admin.Logs;
 using Wiber.Admin.Mirroring;
 using Wiber.Client;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Transport;
 using Wiber.UnitTests.Client.Policy;

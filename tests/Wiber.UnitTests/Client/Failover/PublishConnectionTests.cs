@@ -5,6 +5,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Publishing;
 using Wiber.Client.Transport;
 using Wiber.Client.Transport.Policy;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Protocol.Messages;
 using Wiber.Protocol.Transport;
 using Wiber.Testing;

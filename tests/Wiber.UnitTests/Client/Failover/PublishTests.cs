@@ -3,7 +3,8 @@ using System.Text;
 using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.UnitTests.Client.Consuming;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Failover;
 

@@ -2,7 +2,8 @@ using Microsoft.AspNetCore.Http;
 using Wiber.Admin.Mirroring;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.UnitTests.Client.Consuming;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Failover;
 

@@ -2,7 +2,9 @@ using Microsoft.AspNetCore.Http;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Consuming;
-using Wiber.UnitTests.Client.Consuming;
+using Wiber.Fixtures;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Failover;
 

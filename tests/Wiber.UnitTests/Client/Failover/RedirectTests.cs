@@ -1,8 +1,9 @@
 using Wiber.Admin.Security;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Platform.Security;
-using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 

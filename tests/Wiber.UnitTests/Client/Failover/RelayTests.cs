@@ -1,7 +1,8 @@
 using System.Net;
 using Wiber.Client;
 using Wiber.Client.Api;
-using Wiber.UnitTests.Client.Consuming;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Failover;
 

@@ -3,7 +3,8 @@ using Microsoft.AspNetCore.Http;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Publishing;
-using Wiber.UnitTests.Client.Consuming;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Failover;
 

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Protocol.Api;
 using Wiber.UnitTests.Client.Policy;
 

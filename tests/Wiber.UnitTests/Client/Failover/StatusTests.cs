@@ -2,10 +2,11 @@ using System.Text.Json;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Platform.Processes;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Transport;
-using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 

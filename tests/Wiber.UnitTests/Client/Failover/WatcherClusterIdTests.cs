@@ -3,8 +3,9 @@ using Wiber.Admin.Diagnostics.Alerts;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Problems;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Protocol.Transport;
-using Wiber.UnitTests.Client.Consuming;
 
 namespace Wiber.UnitTests.Client.Failover;
 

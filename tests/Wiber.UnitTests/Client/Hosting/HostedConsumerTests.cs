@@ -7,11 +7,11 @@ using Microsoft.Extensions.Logging;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Hosting;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Client.Hosting;
+namespace Wiber.NodeTests.Client.Hosting;
 
 /// <summary>Hosted consumers of an in-process node.</summary>
 public sealed class HostedConsumerTests(SingleNode node) : IClassFixture<SingleNode>, IDisposable

@@ -10,12 +10,12 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Hosting;
 using Wiber.Client.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
-using Wiber.UnitTests.Client.Hosting.Version1;
-using Wiber.UnitTests.Client.Hosting.Version2;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
+using Wiber.NodeTests.Client.Hosting.Version1;
+using Wiber.NodeTests.Client.Hosting.Version2;
 
-namespace Wiber.UnitTests.Client.Hosting;
+namespace Wiber.NodeTests.Client.Hosting;
 
 /// <summary>Several versions of an application in one queue.</summary>
 public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)

@@ -5,10 +5,11 @@ using Microsoft.Extensions.Logging;
 using Wiber.Client;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Hosting;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
+using Wiber.Fixtures.Api.OpenApi;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client.Hosting;
+namespace Wiber.NodeTests.Client.Hosting;
 
 /// <summary>Runs hosts that share a queue of an in-process node.</summary>
 public abstract class HostedJobBench(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime

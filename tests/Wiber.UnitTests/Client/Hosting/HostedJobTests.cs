@@ -7,9 +7,9 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Hosting;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client.Hosting;
+namespace Wiber.NodeTests.Client.Hosting;
 
 /// <summary>Typed jobs, results and declarations of a host, with an in-process node.</summary>
 public sealed class HostedJobTests(SingleNode node) : HostedJobBench(node)

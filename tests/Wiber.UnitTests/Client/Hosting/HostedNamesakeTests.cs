@@ -3,9 +3,9 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Hosting;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client.Hosting;
+namespace Wiber.NodeTests.Client.Hosting;
 
 /// <summary>Jobs that only resemble each other.</summary>
 public sealed class HostedNamesakeTests(SingleNode node) : HostedJobBench(node)

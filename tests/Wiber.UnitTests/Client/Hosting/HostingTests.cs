@@ -5,7 +5,7 @@ using Wiber.Admin.Processes;
 using Wiber.Client;
 using Wiber.Client.Hosting;
 
-namespace Wiber.UnitTests.Client.Hosting;
+namespace Wiber.FrontEndTests.Client.Hosting;
 
 /// <summary>Wiber in a service, as far as it needs no cluster.</summary>
 public sealed partial class HostingTests

@@ -2,7 +2,7 @@ using System.Text.Json;
 using Wiber.Client.Api;
 using Wiber.Client.Hosting;
 
-namespace Wiber.UnitTests.Client.Hosting;
+namespace Wiber.NodeTests.Client.Hosting;
 
 public sealed class JobRouterTests
 {

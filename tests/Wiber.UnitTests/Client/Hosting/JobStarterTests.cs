@@ -4,9 +4,9 @@ using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Hosting;
 using Wiber.Client.Testing;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client.Hosting;
+namespace Wiber.NodeTests.Client.Hosting;
 
 /// <summary>Jobs by their IDs, in a cluster and in the fake.</summary>
 public sealed class JobStarterTests(SingleNode node) : HostedJobBench(node)

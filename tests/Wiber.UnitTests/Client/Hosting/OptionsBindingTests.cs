@@ -7,7 +7,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Hosting;
 
-namespace Wiber.UnitTests.Client.Hosting;
+namespace Wiber.FrontEndTests.Client.Hosting;
 
 public sealed class OptionsBindingTests
 {

@@ -6,7 +6,7 @@ using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Client.Hosting;
 
-namespace Wiber.UnitTests.Client.Hosting;
+namespace Wiber.FrontEndTests.Client.Hosting;
 
 /// <summary>Each payload is read by reflection, and with a source-generated context.</summary>
 public sealed partial class PayloadReaderTests

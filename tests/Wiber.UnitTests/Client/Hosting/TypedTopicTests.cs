@@ -3,9 +3,9 @@ using Microsoft.Extensions.DependencyInjection;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Hosting;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Client.Hosting;
+namespace Wiber.NodeTests.Client.Hosting;
 
 public sealed class TypedTopicTests(SingleNode node) : IClassFixture<SingleNode>
 {

@@ -3,7 +3,7 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
-using Wiber.UnitTests.Client.Failover;
+using Wiber.Fixtures.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Lifecycle;
 

@@ -7,13 +7,13 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Client.Security;
+using Wiber.Fixtures.Client.Failover;
+using Wiber.FrontEndTests.Tui;
+using Wiber.NodeTests.Api.OpenApi;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Protocol.Processes;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Api.Security;
-using Wiber.UnitTests.Client.Failover;
-using Wiber.UnitTests.Tui;
 
-namespace Wiber.UnitTests.Client.Lifecycle;
+namespace Wiber.NodeTests.Client.Lifecycle;
 
 /// <summary>
 /// Goal: commands for a node whose process is elsewhere report only what they have confirmed, and its log arrives complete.

@@ -2,7 +2,7 @@ using Wiber.Admin.Lifecycle;
 using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Lifecycle;
-using Wiber.UnitTests.Client.Failover;
+using Wiber.Fixtures.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Lifecycle;
 

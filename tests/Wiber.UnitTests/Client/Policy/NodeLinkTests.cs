@@ -1,5 +1,6 @@
 using Wiber.Client;
 using Wiber.Client.Transport.Policy;
+using Wiber.Fixtures;
 using Wiber.Simulation.Clients.Transport;
 
 namespace Wiber.UnitTests.Client.Policy;

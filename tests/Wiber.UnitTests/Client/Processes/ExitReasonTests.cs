@@ -1,5 +1,6 @@
 using Wiber.Admin.Lifecycle;
 using Wiber.Client.Processes;
+using Wiber.Fixtures.Client.Processes;
 using Wiber.Platform.Processes;
 using Wiber.Protocol.Processes;
 

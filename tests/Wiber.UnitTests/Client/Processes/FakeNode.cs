@@ -3,7 +3,7 @@ using Wiber.Client.Configuration;
 using Wiber.Platform.Processes;
 using Wiber.Testing;
 
-namespace Wiber.UnitTests.Client.Processes;
+namespace Wiber.Fixtures.Client.Processes;
 
 /// <summary>A node whose daemon is a shell script, in a directory of its own. Ends what it started when disposed.</summary>
 internal sealed class FakeNode : IDisposable

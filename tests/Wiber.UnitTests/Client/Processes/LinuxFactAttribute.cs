@@ -1,4 +1,4 @@
-namespace Wiber.UnitTests.Client.Processes;
+namespace Wiber.Testing;
 
 /// <summary>A test that is reported as skipped on other systems than Linux.</summary>
 internal sealed class LinuxFactAttribute : FactAttribute

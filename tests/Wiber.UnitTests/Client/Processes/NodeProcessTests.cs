@@ -2,6 +2,8 @@ using System.Diagnostics;
 using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Fixtures.Client.Failover;
+using Wiber.Fixtures.Client.Processes;
 using Wiber.Platform.Processes;
 using Wiber.Protocol.Processes;
 using Wiber.Testing;

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Wiber.Admin.Processes;
 using Wiber.Protocol.Processes;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Processes;
 

@@ -3,11 +3,11 @@ using System.Net;
 using Microsoft.AspNetCore.Http;
 using Wiber.Client;
 using Wiber.Client.Api;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
 using Wiber.Platform.Security.Accounts;
 using Wiber.Protocol.Security;
 using Wiber.Testing;
-using Wiber.UnitTests.Client.Consuming;
-using Wiber.UnitTests.Client.Failover;
 
 namespace Wiber.UnitTests.Client.Security;
 

@@ -2,10 +2,10 @@ using Wiber.Admin.Security;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Security;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Platform.Security;
-using Wiber.UnitTests.Api.Security;
 
-namespace Wiber.UnitTests.Client.Security;
+namespace Wiber.NodeTests.Client.Security;
 
 /// <summary>
 /// Goal: as in release 0.2.0, a node's token file can be edited whatever token the caller has, and a saved token is usable.

@@ -6,15 +6,15 @@ using Wiber.Client.Api;
 using Wiber.Client.Consuming;
 using Wiber.Client.Security;
 using Wiber.Client.Transport;
+using Wiber.Fixtures.Client.Consuming;
+using Wiber.Fixtures.Client.Failover;
+using Wiber.NodeTests.Api.Security;
 using Wiber.Platform.Files;
 using Wiber.Platform.Security;
 using Wiber.Protocol.Security;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Security;
-using Wiber.UnitTests.Client.Consuming;
-using Wiber.UnitTests.Client.Failover;
 
-namespace Wiber.UnitTests.Client.Security;
+namespace Wiber.NodeTests.Client.Security;
 
 /// <summary>Goal: a running client follows its token file and its CA file, and survives a file that is being replaced.</summary>
 public sealed class RenewedFileTests(GuardedNode node) : IClassFixture<GuardedNode>, IDisposable

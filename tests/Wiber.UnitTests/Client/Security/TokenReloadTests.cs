@@ -1,5 +1,6 @@
 using System.Runtime.Versioning;
 using Wiber.Client.Security;
+using Wiber.Fixtures;
 using Wiber.Platform.Security;
 using Wiber.Protocol.Files;
 using Wiber.Testing;

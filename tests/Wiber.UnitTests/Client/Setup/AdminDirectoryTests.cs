@@ -9,12 +9,13 @@ using Wiber.Admin.Setup;
 using Wiber.Client;
 using Wiber.Client.Configuration;
 using Wiber.Client.Setup;
+using Wiber.Fixtures;
+using Wiber.FrontEndTests.Tui;
 using Wiber.Platform.Processes;
 using Wiber.Protocol.Processes;
 using Wiber.Tui.CommandLine;
-using Wiber.UnitTests.Tui;
 
-namespace Wiber.UnitTests.Client.Setup;
+namespace Wiber.FrontEndTests.Client.Setup;
 
 /// <summary>
 /// Goal: commands do not mistake a node in another directory of this machine for one of their own, and a wrong bundle changes no

@@ -1,9 +1,10 @@
 using System.Text.Json;
 using Wiber.Client.Configuration;
+using Wiber.Fixtures;
+using Wiber.FrontEndTests.Tui;
 using Wiber.Tui.CommandLine;
-using Wiber.UnitTests.Tui;
 
-namespace Wiber.UnitTests.Client.Setup;
+namespace Wiber.FrontEndTests.Client.Setup;
 
 /// <summary>
 /// Goal: bundles contain no more than their node needs, and a wrong set-up or installation changes nothing. Method: the CLI in this

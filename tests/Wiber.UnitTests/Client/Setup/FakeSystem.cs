@@ -3,7 +3,7 @@ using Wiber.Admin.Services;
 using Wiber.Client.Configuration;
 using Wiber.Testing;
 
-namespace Wiber.UnitTests.Client.Setup;
+namespace Wiber.Fixtures.Client.Setup;
 
 /// <summary>
 /// A root directory for system services. Scripts that log their arguments replace systemctl, useradd, id and chown, so no test

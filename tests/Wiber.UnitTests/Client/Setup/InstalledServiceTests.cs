@@ -2,7 +2,8 @@ using System.Runtime.Versioning;
 using Wiber.Admin.Processes;
 using Wiber.Admin.Services;
 using Wiber.Client.Configuration;
-using Wiber.UnitTests.Client.Processes;
+using Wiber.Fixtures.Client.Setup;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Setup;
 

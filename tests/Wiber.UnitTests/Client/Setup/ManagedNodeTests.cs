@@ -4,15 +4,17 @@ using Wiber.Admin.Processes;
 using Wiber.Admin.Services;
 using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
+using Wiber.Fixtures.Client.Failover;
+using Wiber.Fixtures.Client.Processes;
+using Wiber.Fixtures.Client.Setup;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Platform;
 using Wiber.Platform.Files;
 using Wiber.Platform.Processes;
 using Wiber.Protocol.Processes;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Failover;
-using Wiber.UnitTests.Client.Processes;
+using Wiber.Testing;
 
-namespace Wiber.UnitTests.Client.Setup;
+namespace Wiber.NodeTests.Client.Setup;
 
 /// <summary>
 /// Goal: commands leave a node with its manager, and report only confirmed upgrades and schedules. Method: the systemctl of a

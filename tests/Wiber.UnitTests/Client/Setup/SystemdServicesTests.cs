@@ -4,8 +4,9 @@ using Wiber.Admin.Services;
 using Wiber.Admin.Setup;
 using Wiber.Client.Configuration;
 using Wiber.Client.Setup;
+using Wiber.Fixtures.Client.Setup;
 using Wiber.Platform;
-using Wiber.UnitTests.Client.Processes;
+using Wiber.Testing;
 
 namespace Wiber.UnitTests.Client.Setup;
 

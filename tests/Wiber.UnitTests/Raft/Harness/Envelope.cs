@@ -1,6 +1,6 @@
 using Wiber.Node.Raft;
 
-namespace Wiber.UnitTests.Raft.Harness;
+namespace Wiber.Fixtures.Raft.Harness;
 
 /// <summary>A message between two members.</summary>
 internal sealed record Envelope(NodeId From, NodeId To, RaftMessage Message)

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Wiber.Node.Raft;
 
-namespace Wiber.UnitTests.Raft.Harness;
+namespace Wiber.Fixtures.Raft.Harness;
 
 /// <summary>Members as people read them: a name, and behind <c>#</c> the disk if it is not the first one of that name.</summary>
 internal static class MemberText

@@ -1,6 +1,6 @@
 using Wiber.Node.Raft;
 
-namespace Wiber.UnitTests.Raft.Harness;
+namespace Wiber.Fixtures.Raft.Harness;
 
 /// <summary>What survives a member's crash: exactly the writes that were carried out.</summary>
 internal sealed class MemoryDisk

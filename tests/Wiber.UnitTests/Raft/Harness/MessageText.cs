@@ -1,7 +1,7 @@
 using System.Text;
 using Wiber.Node.Raft;
 
-namespace Wiber.UnitTests.Raft.Harness;
+namespace Wiber.Fixtures.Raft.Harness;
 
 /// <summary>
 /// Messages and log entries as people read them. An entry is written <c>index@term</c>, a run of one term

@@ -1,6 +1,6 @@
 using Wiber.Node.Raft;
 
-namespace Wiber.UnitTests.Raft.Harness;
+namespace Wiber.Fixtures.Raft.Harness;
 
 /// <summary>
 /// A group of members numbered from 1, driven step by step. Everything is decided by the test or by the seed, so the same test

@@ -1,6 +1,6 @@
 using Wiber.Node.Raft;
 
-namespace Wiber.UnitTests.Raft.Harness;
+namespace Wiber.Fixtures.Raft.Harness;
 
 /// <summary>
 /// One member of a group: a core, its disk, and what stands between them and the network. It does what the contract of

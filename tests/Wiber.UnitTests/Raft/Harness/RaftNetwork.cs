@@ -1,6 +1,6 @@
 using Wiber.Node.Raft;
 
-namespace Wiber.UnitTests.Raft.Harness;
+namespace Wiber.Fixtures.Raft.Harness;
 
 /// <summary>
 /// Messages under way, in the order in which they left. Nothing moves on its own: the test delivers, drops, holds, doubles them.

@@ -1,6 +1,6 @@
 using Wiber.Node.Raft;
 
-namespace Wiber.UnitTests.Raft.Harness;
+namespace Wiber.Fixtures.Raft.Harness;
 
 /// <summary>
 /// Checks Raft's safety properties (figure 3 of the paper) over the whole history of a group, after everything that a member did.

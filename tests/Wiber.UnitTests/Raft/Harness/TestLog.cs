@@ -1,7 +1,7 @@
 using System.Text;
 using Wiber.Node.Raft;
 
-namespace Wiber.UnitTests.Raft.Harness;
+namespace Wiber.Fixtures.Raft.Harness;
 
 /// <summary>Makes logs from the terms of their entries: equal terms in front make equal entries, as in real logs.</summary>
 internal static class TestLog

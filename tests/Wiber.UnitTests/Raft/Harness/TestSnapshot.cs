@@ -1,6 +1,6 @@
 using Wiber.Node.Raft;
 
-namespace Wiber.UnitTests.Raft.Harness;
+namespace Wiber.Fixtures.Raft.Harness;
 
 /// <summary>Snapshots whose bytes follow from their index, so that a test knows what must arrive.</summary>
 internal static class TestSnapshot

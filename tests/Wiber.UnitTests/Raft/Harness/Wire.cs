@@ -1,6 +1,6 @@
 using Wiber.Node.Raft;
 
-namespace Wiber.UnitTests.Raft.Harness;
+namespace Wiber.Fixtures.Raft.Harness;
 
 /// <summary>Copies what crosses from one member to another, so that no two ever share a buffer.</summary>
 internal static class Wire

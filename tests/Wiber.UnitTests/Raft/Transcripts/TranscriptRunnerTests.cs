@@ -1,3 +1,4 @@
+using Wiber.Fixtures.Raft.Transcripts.Runner;
 using Wiber.UnitTests.Raft.Transcripts.Runner;
 
 namespace Wiber.UnitTests.Raft.Transcripts;

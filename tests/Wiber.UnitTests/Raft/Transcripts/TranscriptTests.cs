@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Wiber.Fixtures.Raft.Transcripts.Runner;
 using Wiber.UnitTests.Raft.Transcripts.Runner;
 
 namespace Wiber.UnitTests.Raft.Transcripts;

@@ -6,7 +6,7 @@ using Wiber.Tui.Monitor.Pages;
 using Wiber.Tui.Monitor.Screen;
 using Wiber.Tui.Monitor.State;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>One key lists the causes, and two more retry the jobs that were counted for one.</summary>
 public sealed class CauseListTests

@@ -5,7 +5,7 @@ using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Pages;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>Goal: every list filters with /. Method: keys go to a terminal in memory, and the screen is inspected.</summary>
 [Collection(MonitorScreen.Collection)]

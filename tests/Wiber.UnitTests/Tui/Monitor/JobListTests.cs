@@ -9,7 +9,7 @@ using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;
 using Wiber.Tui.Monitor.Screen;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>Goal: the monitor acts on exactly the job that the user chose. Method: keys and responses in, effects out.</summary>
 public sealed class JobListTests

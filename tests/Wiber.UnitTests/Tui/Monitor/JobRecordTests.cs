@@ -2,15 +2,16 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
+using Wiber.FrontEndTests.Tui.Monitor;
 using Wiber.Node.Broker;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Pages;
 using Wiber.Tui.Monitor.Sources;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.NodeTests.Tui.Monitor;
 
 /// <summary>Goal: an open job shows its lines while it runs, and its record after it has ended. Method: a worker on a real node.</summary>
 public sealed class JobRecordTests(SingleNode node) : IClassFixture<SingleNode>

@@ -1,7 +1,7 @@
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>
 /// Goal: the key table is right, and all that shows keys shows this one. Method: the table is looked at as data.

@@ -4,6 +4,8 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Messages;
 using Wiber.Client.Problems;
 using Wiber.Client.Processes;
+using Wiber.Fixtures.Api.OpenApi;
+using Wiber.Fixtures.Raft.Harness;
 using Wiber.Node.Host;
 using Wiber.Node.Peers;
 using Wiber.Node.Raft;
@@ -13,10 +15,8 @@ using Wiber.Protocol.Messages;
 using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Raft.Harness;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>
 /// A monitor of three real Raft cores with the timers of slow motion, on a clock that only <see cref="Wait"/> moves. The events, their

@@ -5,7 +5,7 @@ using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.State;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>
 /// Goal: the five scenes of docs/consensus-lab.md explain themselves without colors. Method: a <see cref="LabCluster"/> plays each scene,

@@ -2,7 +2,7 @@ using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.State;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>
 /// Goal: logs scroll, stand, filter and search as one expects, and stay within their bounds. Method: lines are added and keys

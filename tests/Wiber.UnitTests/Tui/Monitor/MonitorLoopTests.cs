@@ -4,7 +4,7 @@ using Wiber.Tui.Monitor.Pages;
 using Wiber.Tui.Monitor.Sources;
 using Wiber.Tui.Monitor.State;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>
 /// Goal: the screen is given what has changed, and no more often than it helps. Method: events are posted, and what is shown is

@@ -6,7 +6,7 @@ using Terminal.Gui.Testing;
 using Terminal.Gui.Time;
 using Wiber.Tui.Monitor.Screen;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>
 /// The monitor's window on a terminal that is only memory, over a made-up cluster. Terminal.Gui keeps schemes and glyphs for the

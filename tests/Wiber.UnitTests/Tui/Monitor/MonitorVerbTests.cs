@@ -1,7 +1,7 @@
 using Wiber.Tui.CommandLine;
 using Wiber.Tui.Verbs;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>
 /// Goal: without a terminal the monitor says so and names what there is instead. Method: the console runs in the test, which

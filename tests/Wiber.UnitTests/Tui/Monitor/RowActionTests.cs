@@ -4,7 +4,7 @@ using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>A key acts on the selected group, schedule or dead letter, in any sort order, and only after a confirmation.</summary>
 public sealed class RowActionTests

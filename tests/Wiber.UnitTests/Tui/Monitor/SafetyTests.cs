@@ -5,7 +5,7 @@ using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>
 /// Goal: no keystroke changes the cluster unless the user could see what it would do. Method: text is typed, pasted and typed

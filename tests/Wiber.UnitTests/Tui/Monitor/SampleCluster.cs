@@ -7,7 +7,7 @@ using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Reducing;
 using Wiber.Tui.Monitor.State;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>
 /// A monitor of a made-up cluster under a clock that stands still unless moved: events and keys in, state and effects out.

@@ -7,7 +7,7 @@ using Wiber.Client.Problems;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>
 /// The monitor's default views of a nightly import. On a bad night, a node is down, jobs are dead, and names and errors are long.

@@ -6,7 +6,7 @@ using Wiber.Client.Problems;
 using Wiber.Tui.Monitor.Events;
 using Wiber.Tui.Monitor.Keys;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>
 /// Goal: what the user sees, on terminals of three sizes. Method: a made-up cluster goes through a scene, and the whole screen is

@@ -7,7 +7,7 @@ using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;
 using Wiber.Tui.Monitor.State;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>
 /// Goal: keys steer the node in focus, ask where something would be lost, and tell what came of it. Method: keys and events

@@ -4,7 +4,7 @@ using Wiber.Tui.Monitor.Actions;
 using Wiber.Tui.Monitor.Keys;
 using Wiber.Tui.Monitor.Pages;
 
-namespace Wiber.UnitTests.Tui.Monitor;
+namespace Wiber.FrontEndTests.Tui.Monitor;
 
 /// <summary>
 /// Goal: keys and clicks reach what they are for, whatever else the screen has. Method: they are given to a terminal in memory as a

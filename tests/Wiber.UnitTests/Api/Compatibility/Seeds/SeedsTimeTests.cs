@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Net;
 using System.Text.Json;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Compatibility.Seeds;
+namespace Wiber.NodeTests.Api.Compatibility.Seeds;
 
 /// <summary>
 /// Goal: the paths of ds_messaging for time and ordering answer in its shapes, and what they say is true. Method: a node is asked,

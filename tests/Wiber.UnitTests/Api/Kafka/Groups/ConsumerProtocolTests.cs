@@ -2,10 +2,10 @@ using System.Net;
 using Wiber.Client;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Model;
+using Wiber.NodeTests.Api.Kafka.Transactions;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.Kafka.Transactions;
 
-namespace Wiber.UnitTests.Api.Kafka.Groups;
+namespace Wiber.NodeTests.Api.Kafka.Groups;
 
 /// <summary>KIP-848 requests at the Kafka port of a node in this process, and how they interact with classic groups.</summary>
 public sealed class ConsumerProtocolTests(KafkaConformance kafka) : IClassFixture<KafkaConformance>

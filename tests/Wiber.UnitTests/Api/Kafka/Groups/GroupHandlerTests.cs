@@ -13,10 +13,10 @@ using Wiber.Node.Api.Reading;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Replica;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Kafka.Groups;
+namespace Wiber.NodeTests.Api.Kafka.Groups;
 
 /// <summary>
 /// Goal: Kafka clients find their coordinator, share partitions, commit and leave at a real node, in every version that it serves, and groups

@@ -1,9 +1,9 @@
 using Wiber.Client.Api.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Model;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Kafka.Groups;
+namespace Wiber.NodeTests.Api.Kafka.Groups;
 
 /// <summary>
 /// Goal: a Kafka client can commit a negative offset and read it back, and neither Wiber's consumers nor the log ever see one. Method: a

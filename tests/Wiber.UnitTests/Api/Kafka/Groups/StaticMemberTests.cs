@@ -1,3 +1,4 @@
+using Wiber.Fixtures;
 using Wiber.Node.Api.Kafka.Groups;
 using Wiber.Node.Api.Kafka.Protocol;
 

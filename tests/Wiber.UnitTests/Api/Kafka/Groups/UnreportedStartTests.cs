@@ -2,12 +2,12 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Client.Consuming;
+using Wiber.Fixtures.Client.Consuming;
 using Wiber.Node.Api.Kafka.Protocol;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Api.Kafka.Groups;
+namespace Wiber.NodeTests.Api.Kafka.Groups;
 
 /// <summary>The first commit of a consumer that reports no start finishes no messages, whatever was fetched.</summary>
 public sealed class UnreportedStartTests : IAsyncLifetime

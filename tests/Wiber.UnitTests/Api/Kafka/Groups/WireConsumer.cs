@@ -8,9 +8,9 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Limits;
 using Wiber.Node.Api.Security;
 using Wiber.Node.Broker.Groups;
-using Wiber.UnitTests.Api.OpenApi;
+using Wiber.NodeTests.Api.OpenApi;
 
-namespace Wiber.UnitTests.Api.Kafka.Groups;
+namespace Wiber.NodeTests.Api.Kafka.Groups;
 
 /// <summary>A KIP-848 consumer whose requests a test sends one by one. By default, its topic has the name of its group.</summary>
 internal sealed class WireConsumer(KafkaConformance kafka, string group, string id, string? instanceId = null)

@@ -6,16 +6,16 @@ using Wiber.Admin;
 using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
+using Wiber.Fixtures.Client.Consuming;
 using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Broker.Model;
+using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Platform.Backups;
 using Wiber.Protocol.Api;
 using Wiber.Protocol.Messages;
 using Wiber.Testing;
-using Wiber.UnitTests.Api.OpenApi;
-using Wiber.UnitTests.Client.Consuming;
 
-namespace Wiber.UnitTests.Api.Kafka.Transactions;
+namespace Wiber.NodeTests.Api.Kafka.Transactions;
 
 /// <summary>
 /// Goal: transactions behave as Kafka's clients expect, in both protocols and over HTTP, and no reader sees an aborted or

@@ -4,7 +4,7 @@ using Wiber.Node.Api.Kafka.Protocol;
 using Wiber.Node.Api.Kafka.Records;
 using Wiber.Protocol.Messages;
 
-namespace Wiber.UnitTests.Api.Kafka.Transactions;
+namespace Wiber.NodeTests.Api.Kafka.Transactions;
 
 /// <summary>A transactional producer that sends each request only when the test asks, in either protocol.</summary>
 internal sealed record WireProducer(KafkaWire Wire, string Id, bool IsSecondProtocol = true)

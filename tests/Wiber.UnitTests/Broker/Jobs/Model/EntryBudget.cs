@@ -1,4 +1,5 @@
 using Wiber.Client.Messages;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;

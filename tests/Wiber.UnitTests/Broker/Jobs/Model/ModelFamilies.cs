@@ -1,3 +1,4 @@
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Api.Admission;
 using Wiber.Node.Api.Jobs;
 using Wiber.Node.Broker;

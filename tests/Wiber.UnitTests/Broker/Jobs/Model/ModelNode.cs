@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Microsoft.Extensions.Logging.Abstractions;
 using Wiber.Client.Configuration;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Api.Publishing;
 using Wiber.Node.Background.ClockSync;
 using Wiber.Node.Background.Writes;

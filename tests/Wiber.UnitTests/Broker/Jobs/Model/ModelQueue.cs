@@ -1,3 +1,4 @@
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker.Model;
 using Wiber.Protocol.Api.Groups;
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
+using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;

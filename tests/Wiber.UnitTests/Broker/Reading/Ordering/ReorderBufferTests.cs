@@ -1,3 +1,4 @@
+using Wiber.Fixtures;
 using Wiber.Node.Broker.Reading;
 
 namespace Wiber.UnitTests.Broker.Reading.Ordering;

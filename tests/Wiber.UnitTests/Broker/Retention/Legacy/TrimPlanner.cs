@@ -9,7 +9,7 @@ using Wiber.Node.Broker.Topics;
 using Wiber.Node.Raft;
 using Wiber.Simulation.StateStore;
 
-namespace Wiber.UnitTests.Broker.Retention.Legacy;
+namespace Wiber.Fixtures.Broker.Retention.Legacy;
 
 /// <summary>
 /// Builds the <see cref="TrimLog"/> entries that the leaders of cluster versions 1 and 2 proposed, from a state of its own. A message

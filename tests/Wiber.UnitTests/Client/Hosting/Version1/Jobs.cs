@@ -1,6 +1,6 @@
 using Wiber.Client.Hosting;
 
-namespace Wiber.UnitTests.Client.Hosting.Version1;
+namespace Wiber.NodeTests.Client.Hosting.Version1;
 
 internal sealed record Invoice(int Number);
 

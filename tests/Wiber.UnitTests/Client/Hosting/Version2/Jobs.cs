@@ -1,6 +1,6 @@
 using Wiber.Client.Hosting;
 
-namespace Wiber.UnitTests.Client.Hosting.Version2;
+namespace Wiber.NodeTests.Client.Hosting.Version2;
 
 /// <summary>Renamed, with a new property.</summary>
 [FormerJobName("Wiber.UnitTests.Client.Hosting.Version1.Invoice")]

@@ -1,3 +1,4 @@
+using Wiber.Fixtures.Raft.Harness;
 using Wiber.Node.Raft;
 using Wiber.UnitTests.Raft.Harness;
 

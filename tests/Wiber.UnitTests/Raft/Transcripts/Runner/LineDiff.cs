@@ -1,4 +1,4 @@
-namespace Wiber.UnitTests.Raft.Transcripts.Runner;
+namespace Wiber.Fixtures.Raft.Transcripts.Runner;
 
 /// <summary>Shows where two texts differ, line by line, with some lines around.</summary>
 internal static class LineDiff

@@ -1,6 +1,6 @@
 using System.Globalization;
+using Wiber.Fixtures.Raft.Harness;
 using Wiber.Node.Raft;
-using Wiber.UnitTests.Raft.Harness;
 
 namespace Wiber.UnitTests.Raft.Transcripts.Runner;
 

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
+using Wiber.Fixtures.Raft.Harness;
 using Wiber.Node;
 using Wiber.Node.Raft;
-using Wiber.UnitTests.Raft.Harness;
 
 namespace Wiber.UnitTests.Raft.Transcripts.Runner;
 
