@@ -35,6 +35,10 @@ jobs:
           dotnet-version: 11.0.x
       - name: Test
         run: dotnet test tests/Wiber.UnitTests -c Release
+      - name: Test with a node
+        run: dotnet test tests/Wiber.NodeTests -c Release
+      - name: Test the front ends
+        run: dotnet test tests/Wiber.FrontEndTests -c Release
       - name: Pack
         run: dotnet build deploy/packages.proj -t:Pack
       - name: Install and run the packages

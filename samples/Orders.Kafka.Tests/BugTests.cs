@@ -2,7 +2,7 @@ using System.Globalization;
 using Wiber.Client.Faults;
 using Xunit;
 
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
+[assembly: Xunit.v3.Parallelization(Mode = Xunit.Sdk.ParallelMode.None)]
 
 namespace Wiber.Samples.Orders.Tests;
 

@@ -18,7 +18,7 @@ public sealed class ShopFixture : IAsyncLifetime
 
     public Shop Shop { get; private set; } = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Cluster = await WiberTestCluster.StartAsync(new() { Kafka = true });
         await Cluster.Client.CreateTopicAsync(new() { Topic = "orders" });
@@ -35,7 +35,7 @@ public sealed class ShopFixture : IAsyncLifetime
         File.Delete(_invoices);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Cluster.DisposeAsync();
         Shop.Dispose();

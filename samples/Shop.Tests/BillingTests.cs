@@ -9,9 +9,9 @@ public sealed class ClusterFixture : IAsyncLifetime
 {
     public WiberTestCluster Cluster { get; private set; } = null!;
 
-    public async Task InitializeAsync() => Cluster = await WiberTestCluster.StartAsync();
+    public async ValueTask InitializeAsync() => Cluster = await WiberTestCluster.StartAsync();
 
-    public async Task DisposeAsync() => await Cluster.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Cluster.DisposeAsync();
 }
 
 /// <summary>Tests the shop against a real cluster that fails while orders are being processed.</summary>
@@ -24,12 +24,12 @@ public sealed class BillingTests(ClusterFixture fixture) : IClassFixture<Cluster
     private readonly string _charged = Path.GetTempFileName();
 
     /// <summary>Restarts any nodes that the previous test left stopped.</summary>
-    public Task InitializeAsync() => _cluster.RecoverAsync();
+    public ValueTask InitializeAsync() => new(_cluster.RecoverAsync());
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         File.Delete(_charged);
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     [Fact]

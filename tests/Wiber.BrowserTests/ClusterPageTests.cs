@@ -22,15 +22,15 @@ public sealed class ClusterPageTests(DashboardFixture fixture) : IAsyncLifetime
     private readonly string _folder = Directory.CreateTempSubdirectory("wiber-browser-").FullName;
     private ClusterConfig _config = null!;
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
         string path = Path.Combine(_folder, ClusterConfig.DefaultFileName);
         ClusterConfigWriter.Save(new ClusterConfig("browser", path, "data", TestTiming.Stable.Raft, FreePorts.PickNodes(3)));
         _config = ClusterConfig.Load(path);
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_config.Nodes.Select(node => new NodeProcess(_config, node).KillAsync()));
         Directory.Delete(_folder, recursive: true);

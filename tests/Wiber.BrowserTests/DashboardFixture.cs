@@ -22,7 +22,7 @@ public sealed class DashboardFixture : IAsyncLifetime
     /// <summary>The admin token of the shared cluster, or null if it has no tokens.</summary>
     internal string? Token => _security?.AdminToken;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (Chromium.FilePath is not null)
         {
@@ -31,7 +31,7 @@ public sealed class DashboardFixture : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await (_browser?.DisposeAsync() ?? default);
         await (_gateway?.DisposeAsync() ?? default);

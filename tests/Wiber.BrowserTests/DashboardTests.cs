@@ -13,7 +13,7 @@ public abstract class DashboardTests(DashboardFixture fixture) : IAsyncLifetime
 
     private protected DashboardBrowser Browser { get; private set; } = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (Chromium.FilePath is not null)
         {
@@ -21,7 +21,7 @@ public abstract class DashboardTests(DashboardFixture fixture) : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync() => await (Browser?.DisposeAsync() ?? default);
+    public async ValueTask DisposeAsync() => await (Browser?.DisposeAsync() ?? default);
 
     /// <summary>What a function makes of a module of the page, without the page.</summary>
     private protected async Task<string> CallAsync(string module, string call)

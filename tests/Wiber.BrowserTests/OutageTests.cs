@@ -24,14 +24,14 @@ public sealed class OutageTests(DashboardFixture fixture) : IAsyncLifetime
     private GatewayHost? _gateway;
     private DashboardBrowser _browser = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _cluster = await TestCluster.StartAsync(profile: TestProfile.Local);
         _gateway = await GatewayHost.StartAsync(new GatewayOptions { Cluster = _cluster.Config, Port = FreePorts.Pick(1)[0] });
         _browser = fixture.Open(_gateway.Address);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await (_browser?.DisposeAsync() ?? default);
         await (_gateway?.DisposeAsync() ?? default);

@@ -1,12 +1,14 @@
 using System.Runtime.InteropServices;
 using Wiber.BrowserTests.Everyday;
+using Xunit.Runner.InProc.SystemConsole;
 
 return args switch
 {
     ["answers"] => await InNewFolderAsync(AnswersTrial.RunAsync),
     ["answers", var folder] => await AnswersTrial.RunAsync(folder),
     ["serve", var folder] => await ServeAsync(folder),
-    _ => Usage(),
+    [] or ["--help"] => Usage(),
+    _ => await ConsoleRunner.Run(args),
 };
 
 static async Task<int> InNewFolderAsync(Func<string, Task<int>> run)

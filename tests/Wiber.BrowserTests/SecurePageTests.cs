@@ -19,13 +19,13 @@ public sealed class SecurePageTests(DashboardFixture fixture, SecurePageTests.Fi
 {
     private DashboardBrowser? _browser;
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
         _browser = Chromium.FilePath is null ? null : fixture.Open(secure.Address);
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync() => await (_browser?.DisposeAsync() ?? default);
+    public async ValueTask DisposeAsync() => await (_browser?.DisposeAsync() ?? default);
 
     [BrowserFact]
     public async Task Who_logs_in_sees_the_nodes_live_and_writes()
@@ -200,7 +200,7 @@ public sealed class SecurePageTests(DashboardFixture fixture, SecurePageTests.Fi
 
         internal Uri Address => _gateway!.Address;
 
-        public async Task InitializeAsync()
+        public async ValueTask InitializeAsync()
         {
             if (Chromium.FilePath is null)
             {
@@ -216,7 +216,7 @@ public sealed class SecurePageTests(DashboardFixture fixture, SecurePageTests.Fi
             });
         }
 
-        public async Task DisposeAsync()
+        public async ValueTask DisposeAsync()
         {
             await (_gateway?.DisposeAsync() ?? default);
             await (_cluster?.DisposeAsync() ?? default);

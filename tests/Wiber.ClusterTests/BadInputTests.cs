@@ -20,17 +20,17 @@ public sealed class BadInputTests(ThreeLocalNodes nodes) : IClassFixture<ThreeLo
 
     private TestCluster Cluster => _cluster ?? throw new InvalidOperationException("not started");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _cluster = await nodes.ResetAsync();
         string leader = await _cluster.WaitForLeaderAsync();
         _http.BaseAddress = _cluster.Address(leader).ClientUri;
     }
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _http.Dispose();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     [Fact]

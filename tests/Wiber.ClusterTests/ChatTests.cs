@@ -13,9 +13,9 @@ public sealed class ChatTests : IAsyncLifetime
     private TestCluster Cluster => _cluster ?? throw new InvalidOperationException("not started");
 
     // In a shared cluster, the announcement that the previous test's user has left could arrive during this test.
-    public async Task InitializeAsync() => _cluster = await TestCluster.StartAsync(hasChatPorts: true, profile: TestProfile.Local);
+    public async ValueTask InitializeAsync() => _cluster = await TestCluster.StartAsync(hasChatPorts: true, profile: TestProfile.Local);
 
-    public async Task DisposeAsync() => await Cluster.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Cluster.DisposeAsync();
 
     [Fact]
     public async Task Who_is_at_any_node_hears_everyone_in_one_order()

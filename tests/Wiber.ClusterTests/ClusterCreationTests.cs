@@ -16,7 +16,7 @@ public sealed class ClusterCreationTests : IAsyncLifetime
 
     private string Host => Path.Combine(_folder, "host", "cluster.toml");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         NodeConfig free = FreePorts.PickNodes(1)[0];
         await ExpectAsync(0, "", Admin, "setup", "127.0.0.1", "--port", $"{free.Port}");
@@ -25,7 +25,7 @@ public sealed class ClusterCreationTests : IAsyncLifetime
         await InstallAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await DestroyHostAsync();
         Directory.Delete(_folder, recursive: true);

@@ -18,13 +18,13 @@ public sealed class ConsoleTests : IAsyncLifetime
 
     private string ConfigPath => Path.Combine(_folder, ClusterConfig.DefaultFileName);
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
         new ClusterConfig("console", ConfigPath, "data", TestTiming.Stable.Raft, FreePorts.PickNodes(3)).Save();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await RunAsync(null, "down");
         Directory.Delete(_folder, recursive: true);

@@ -31,9 +31,9 @@ public sealed class DeclaredQueueTests(ThreeStrictNodes shared) : IClassFixture<
 
     private string[] Options => [.. _cluster.CliOptions, "--request-timeout", "60"];
 
-    public async Task InitializeAsync() => _cluster = await shared.ResetAsync();
+    public async ValueTask InitializeAsync() => _cluster = await shared.ResetAsync();
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (Process worker in _workers)
         {

@@ -4,7 +4,6 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Api.Groups;
 using Wiber.Testing;
-using Xunit.Abstractions;
 
 namespace Wiber.ClusterTests;
 

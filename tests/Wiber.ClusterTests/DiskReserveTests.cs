@@ -19,9 +19,9 @@ public sealed class DiskReserveTests : IAsyncLifetime
     private TestCluster _cluster = null!;
     private SmallDisk _disk = null!;
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_cluster is not null)
         {

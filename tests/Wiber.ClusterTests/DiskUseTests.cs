@@ -3,7 +3,6 @@ using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Platform.Backups;
 using Wiber.Testing;
-using Xunit.Abstractions;
 
 namespace Wiber.ClusterTests;
 

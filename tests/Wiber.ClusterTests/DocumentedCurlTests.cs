@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Wiber.Testing;
-using Xunit.Abstractions;
 
 namespace Wiber.ClusterTests;
 

@@ -21,7 +21,7 @@ public sealed class FindingTests(OneNode nodes) : IClassFixture<OneNode>, IAsync
 
     private TestCluster Cluster => _cluster ?? throw new InvalidOperationException("not started");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _cluster = await nodes.ResetAsync();
         _http = _cluster.CreateHttpClient();
@@ -34,10 +34,10 @@ public sealed class FindingTests(OneNode nodes) : IClassFixture<OneNode>, IAsync
         _topicNumber = await nodes.TopicNumberAsync(Topic);
     }
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _http.Dispose();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     [Theory]

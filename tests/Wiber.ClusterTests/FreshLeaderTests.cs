@@ -18,13 +18,13 @@ public sealed class FreshLeaderTests : IAsyncLifetime
 
     private TestCluster Cluster => _cluster ?? throw new InvalidOperationException("not started");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _cluster = await TestCluster.StartAsync(nodes: 1, topics: new TopicOptions { AutoCreate = false, Partitions = 1 });
         _http = _cluster.CreateHttpClient();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _http.Dispose();
         await Cluster.DisposeAsync();

@@ -1,6 +1,5 @@
 using Wiber.Testing;
 using Wiber.Testing.Requests;
-using Xunit.Abstractions;
 
 namespace Wiber.ClusterTests;
 

@@ -19,9 +19,9 @@ public sealed class GroupTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>, IA
 
     private TestCluster Cluster => _cluster ?? throw new InvalidOperationException("not started");
 
-    public async Task InitializeAsync() => _cluster = await nodes.ResetAsync();
+    public async ValueTask InitializeAsync() => _cluster = await nodes.ResetAsync();
 
-    public Task DisposeAsync() => Task.CompletedTask;
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     [Fact]
     public async Task When_one_of_two_consumers_dies_the_other_takes_over_and_committed_messages_come_once()

@@ -12,10 +12,10 @@ public sealed class LineDamageTests : IAsyncLifetime
 
     private TestCluster Cluster => _cluster ?? throw new InvalidOperationException("not started");
 
-    public async Task InitializeAsync() => _cluster = await TestCluster.StartAsync(
+    public async ValueTask InitializeAsync() => _cluster = await TestCluster.StartAsync(
         nodes: 1, hasLinePorts: true, profile: TestProfile.Local);
 
-    public async Task DisposeAsync() => await Cluster.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Cluster.DisposeAsync();
 
     [Fact]
     public async Task Damage_found_by_a_line_client_stops_the_node()

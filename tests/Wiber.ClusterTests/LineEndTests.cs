@@ -16,9 +16,9 @@ public sealed class LineEndTests(OneNodeWithLines nodes) : IClassFixture<OneNode
 
     private int Port => Cluster.Config.Nodes[0].LinePort!.Value;
 
-    public async Task InitializeAsync() => _cluster = await nodes.ResetAsync();
+    public async ValueTask InitializeAsync() => _cluster = await nodes.ResetAsync();
 
-    public Task DisposeAsync() => Task.CompletedTask;
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     [Fact]
     public async Task Who_sends_no_more_gets_all_its_answers()

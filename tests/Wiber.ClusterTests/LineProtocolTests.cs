@@ -11,9 +11,9 @@ public sealed class LineProtocolTests(ThreeNodesWithLines nodes) : IClassFixture
 
     private TestCluster Cluster => _cluster ?? throw new InvalidOperationException("not started");
 
-    public async Task InitializeAsync() => _cluster = await nodes.ResetAsync();
+    public async ValueTask InitializeAsync() => _cluster = await nodes.ResetAsync();
 
-    public Task DisposeAsync() => Task.CompletedTask;
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     [Fact]
     public async Task A_message_is_published_once_and_found_in_the_history()

@@ -26,13 +26,13 @@ public sealed class MonitorTests : IAsyncLifetime
     public MonitorTests() => _config = new ClusterConfig(
         "monitored", Path.Combine(_folder, ClusterConfig.DefaultFileName), "data", TestTiming.Stable.Raft, FreePorts.PickNodes(3));
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
         _config.Save();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _tmux.DisposeAsync();
 

@@ -20,12 +20,12 @@ public sealed class PublishConnectionTests(ThreeLocalNodes nodes) : IClassFixtur
 
     private TestCluster Cluster => _cluster ?? throw new InvalidOperationException("not started");
 
-    public async Task InitializeAsync() => _cluster = await nodes.ResetAsync();
+    public async ValueTask InitializeAsync() => _cluster = await nodes.ResetAsync();
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _http.Dispose();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     [Fact]

@@ -8,9 +8,9 @@ public sealed class RestoreHostsTests : IAsyncLifetime
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("wiber-restore-").FullName;
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (string id in ((string[])["n1", "n2"]).Where(each => File.Exists(ConfigOf(each))))
         {

@@ -1,7 +1,6 @@
 using Wiber.Client.Api;
 using Wiber.Client.Lifecycle;
 using Wiber.Testing;
-using Xunit.Abstractions;
 
 namespace Wiber.ClusterTests;
 

@@ -25,13 +25,13 @@ public sealed class SeedsApiTests(ThreeLocalNodes nodes) : IClassFixture<ThreeLo
 
     private TestCluster Cluster => _cluster ?? throw new InvalidOperationException("not started");
 
-    public async Task InitializeAsync() => _cluster = await nodes.ResetAsync();
+    public async ValueTask InitializeAsync() => _cluster = await nodes.ResetAsync();
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _http.Dispose();
         _exact.Dispose();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     [Fact]

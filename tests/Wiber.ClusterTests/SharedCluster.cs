@@ -13,9 +13,9 @@ public abstract class SharedCluster(Func<Task<TestCluster>> start) : IAsyncLifet
 {
     private TestCluster? _cluster;
 
-    public async Task InitializeAsync() => _cluster = await start();
+    public async ValueTask InitializeAsync() => _cluster = await start();
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_cluster is not null)
         {

@@ -26,7 +26,7 @@ public sealed class SlowReaderTests : IAsyncLifetime
 
     private NodeConfig Node => Cluster.Config.Nodes[0];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _cluster = await TestCluster.StartAsync(nodes: 1, hasLinePorts: true, profile: TestProfile.Local);
         for (int i = 0; i < 4; i++)
@@ -35,7 +35,7 @@ public sealed class SlowReaderTests : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync() => await Cluster.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Cluster.DisposeAsync();
 
     /// <summary>All at a time: each of them takes its time, and none may be in the way of another.</summary>
     [Fact]

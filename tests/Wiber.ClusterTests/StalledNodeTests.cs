@@ -20,7 +20,7 @@ namespace Wiber.ClusterTests;
 /// majority. Method: real processes; readers of every protocol wait at one node, which is then isolated, left alone or suspended.
 /// </summary>
 [Collection(Alone.Name)]
-public sealed class StalledNodeTests : IAsyncLifetime, IDisposable
+public sealed class StalledNodeTests : IAsyncLifetime
 {
     private const string Topic = "/v1/topics/t";
 
@@ -32,7 +32,7 @@ public sealed class StalledNodeTests : IAsyncLifetime, IDisposable
 
     private Uri[] LeaderFirst => [_leader.ClientUri, .. _others.Select(node => node.ClientUri)];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _cluster = await TestCluster.StartAsync(hasLinePorts: true, hasChatPorts: true, hasKafkaPorts: true, profile: TestProfile.Local);
         await _cluster.Client.PublishAsync("t", OutgoingMessage.Text("before"));
@@ -42,14 +42,10 @@ public sealed class StalledNodeTests : IAsyncLifetime, IDisposable
         _http.DefaultRequestHeaders.UserAgent.ParseAdd("test/1");
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _deadline.CancelAsync();
         await _cluster.DisposeAsync();
-    }
-
-    public void Dispose()
-    {
         _deadline.Dispose();
         _http.Dispose();
     }

@@ -18,16 +18,16 @@ public sealed class TopicTests(ThreeNodes nodes) : IClassFixture<ThreeNodes>, IA
 
     private TestCluster Cluster => _cluster ?? throw new InvalidOperationException("not started");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _cluster = await nodes.ResetAsync();
         _http = _cluster.CreateHttpClient();
     }
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _http.Dispose();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     [Fact]

@@ -21,9 +21,9 @@ public sealed class TwoFoldersTests : IAsyncLifetime
 
     private string SecondFile => Path.Combine(_second, ClusterConfig.DefaultFileName);
 
-    public async Task InitializeAsync() => _first = await TestCluster.StartAsync(profile: TestProfile.Local);
+    public async ValueTask InitializeAsync() => _first = await TestCluster.StartAsync(profile: TestProfile.Local);
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await RunAsync("down");
         await _first.DisposeAsync();

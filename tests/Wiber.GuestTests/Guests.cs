@@ -9,7 +9,7 @@ public sealed class Guests : IAsyncLifetime
     private Task<string>? _clusterDisk;
     private int _count;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (Directory.Exists(_folder))
         {
@@ -20,7 +20,7 @@ public sealed class Guests : IAsyncLifetime
         _image = await GuestImage.FindOrBuildAsync();
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     /// <summary>Returns a guest that has never been booted.</summary>
     internal Task<Guest> CreateAsync(ITestOutputHelper output) => CloneAsync($"{_image}/disk", output);

@@ -161,21 +161,21 @@ public sealed class BridgeTests(BridgeTests.Bridged kafka) : IClassFixture<Bridg
 
         internal WiberClient Client { get; private set; } = null!;
 
-        public async Task InitializeAsync()
+        public async ValueTask InitializeAsync()
         {
             Bridge = await KafkaBridge.StartAsync(new KafkaPlace(Brokers.Addresses));
             Client = Bridge.Connect();
             SparseBridge = await KafkaBridge.StartAsync(new KafkaPlace(Sparse.Address));
         }
 
-        public Task DisposeAsync()
+        public ValueTask DisposeAsync()
         {
             Client.Dispose();
             Bridge.Dispose();
             SparseBridge.Dispose();
             Brokers.Dispose();
             Sparse.Dispose();
-            return Task.CompletedTask;
+            return ValueTask.CompletedTask;
         }
 
         /// <summary>Creates a topic of one partition with these records.</summary>

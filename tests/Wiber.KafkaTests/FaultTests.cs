@@ -4,7 +4,6 @@ using System.Text;
 using Wiber.Testing.Faults;
 using Wiber.Testing.Histories;
 using Wiber.Testing.Linearizability;
-using Xunit.Abstractions;
 
 namespace Wiber.KafkaTests;
 

@@ -14,9 +14,9 @@ public sealed class InjectedFaultTests(KafkaNodes nodes) : IClassFixture<KafkaNo
     private readonly ConcurrentQueue<string> _seen = new();
     private string _topic = "";
 
-    public async Task InitializeAsync() => _topic = await nodes.CreateTopicAsync();
+    public async ValueTask InitializeAsync() => _topic = await nodes.CreateTopicAsync();
 
-    public Task DisposeAsync() => _faults.SendToAllAsync(HttpMethod.Delete, "", null, default);
+    public ValueTask DisposeAsync() => new(_faults.SendToAllAsync(HttpMethod.Delete, "", null, default));
 
     [Theory]
     [InlineData(GroupProtocol.Classic)]

@@ -20,10 +20,10 @@ public class KafkaNodes : IAsyncLifetime
 
     protected virtual LimitOptions Limits => new();
 
-    public async Task InitializeAsync() =>
+    public async ValueTask InitializeAsync() =>
         _cluster = await TestCluster.StartAsync(raft: Timing.Raft, limits: Limits, hasKafkaPorts: true, profile: TestProfile.Local);
 
-    public async Task DisposeAsync() => await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
+    public async ValueTask DisposeAsync() => await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
 
     /// <summary>Makes a topic of its own for a test.</summary>
     public async Task<string> CreateTopicAsync(int partitions = 1)

@@ -4,7 +4,6 @@ using Confluent.Kafka;
 using Wiber.Client.Configuration;
 using Wiber.Testing;
 using Wiber.Testing.Faults;
-using Xunit.Abstractions;
 
 namespace Wiber.KafkaTests;
 

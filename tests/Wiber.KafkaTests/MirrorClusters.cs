@@ -79,7 +79,7 @@ public sealed class MirrorClusters : IAsyncLifetime
         await admin.CreateTopicsAsync([new() { Name = topic, NumPartitions = 1, ReplicationFactor = 1, Configs = configs }]);
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _clusters = await Task.WhenAll(Enumerable.Range(0, 2).Select(
             _ => TestCluster.StartAsync(nodes: 1, hasKafkaPorts: true, profile: TestProfile.Local)));
@@ -89,7 +89,7 @@ public sealed class MirrorClusters : IAsyncLifetime
         _disposables.AddRange([.. _kafka.Select(each => each.Client), .. bridges]);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _disposables.ForEach(each => each.Dispose());
         await Task.WhenAll(_clusters.Select(each => each.DisposeAsync().AsTask()));

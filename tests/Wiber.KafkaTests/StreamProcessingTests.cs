@@ -92,7 +92,7 @@ public sealed class StreamProcessingTests : IDisposable
     private Process Start(string bootstrap, string token)
     {
         _application?.Dispose();
-        var start = new ProcessStartInfo("dotnet", [typeof(WordCount).Assembly.Location, bootstrap, token, _state])
+        var start = new ProcessStartInfo("dotnet", [typeof(WordCount).Assembly.Location, nameof(WordCount), bootstrap, token, _state])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
         };

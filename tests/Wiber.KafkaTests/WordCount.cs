@@ -16,7 +16,7 @@ internal static class WordCount
     public const string Output = "wc-out";
 
     /// <summary>Runs until it fails or its standard input ends. The arguments are the brokers, a token and a state folder.</summary>
-    public static async Task Main(string[] arguments)
+    public static async Task RunAsync(string[] arguments)
     {
         var config = new StreamConfig<StringSerDes, StringSerDes>
         {

@@ -12,7 +12,7 @@ public sealed class BuildTests : IAsyncLifetime
 
     private readonly Workspace _workspace = new(isHome: false);
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         foreach (string file in BuildFiles)
         {
@@ -35,10 +35,10 @@ public sealed class BuildTests : IAsyncLifetime
         await CommitAsync();
     }
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _workspace.Dispose();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     [Fact]

@@ -79,7 +79,7 @@ Describe 'Alerts' {
     }
 
     It 'posts a test alert to a webhook, reports a failure, and registers nothing' {
-        $url = "http://127.0.0.1:$((Get-InternalType Processes.FreePorts)::PickNodes(1)[0].Port)/"
+        $url = "http://127.0.0.1:$((Get-InternalType Admin.Processes.FreePorts)::PickNodes(1)[0].Port)/"
         $listener = [Net.HttpListener]::new()
         $listener.Prefixes.Add($url)
         $listener.Start()
@@ -101,7 +101,7 @@ Describe 'Alerts' {
     }
 
     It 'paces the posts of a script block, and ends when its webhook is deleted' {
-        $url = "http://127.0.0.1:$((Get-InternalType Processes.FreePorts)::PickNodes(1)[0].Port)/"
+        $url = "http://127.0.0.1:$((Get-InternalType Admin.Processes.FreePorts)::PickNodes(1)[0].Port)/"
         $listener = [Net.HttpListener]::new()
         $listener.Prefixes.Add($url)
         $listener.Start()

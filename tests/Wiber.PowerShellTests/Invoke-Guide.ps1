@@ -352,7 +352,7 @@ function Set-Program([string[]] $Path, [string] $Script) {
 
 $bin = New-Item "$Folder/bin" -ItemType Directory
 Set-Program $bin/wiber "exec '$((Get-CliCommand) -join "' '")' `"`$@`""
-Set-Program $bin/wiber-node "exec '$((Get-InternalType Processes.NodeExecutable)::Locate())' `"`$@`""
+Set-Program $bin/wiber-node "exec '$((Get-InternalType Admin.Processes.NodeExecutable)::Locate())' `"`$@`""
 Set-Program $bin/python3 'echo handled'
 $env:PATH, $env:TMPDIR = "${bin}:$env:PATH", $Folder
 $env:WIBER_KAFKA ??= Get-Item "$docs/../extensions/KafkaBridge/bin/*/net*/wiber-kafka" | Sort-Object LastWriteTime -Bottom 1

@@ -4,7 +4,7 @@ Describe 'wiber run' -Skip:$IsWindows {
     BeforeAll {
         Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
         $cluster = Start-ScenarioCluster -Nodes 1
-        $start = (Get-InternalType Processes.ConsoleExecutable)::CreateStart()
+        $start = (Get-InternalType Admin.Processes.ConsoleExecutable)::CreateStart()
         $program, $prefix = $env:WIBER_CONSOLE ? ($env:WIBER_CONSOLE, @()) : ($start.FileName, @($start.ArgumentList))
         $self = (Get-Process -Id $PID).Path
         $shell = (Split-Path $self -Leaf) -eq 'dotnet' ? "'$self' '$PSHOME/pwsh.dll'" : "'$self'"

@@ -4,10 +4,10 @@ Describe 'The list of problems' -Skip:($IsWindows -or -not (Get-Command tmux -Er
     BeforeAll {
         Import-Module (Join-Path $PSScriptRoot 'Scenario.psm1') -Force
         $cluster = Start-ScenarioCluster
-        $start = (Get-InternalType Processes.ConsoleExecutable)::CreateStart()
+        $start = (Get-InternalType Admin.Processes.ConsoleExecutable)::CreateStart()
         $program, $prefix = $env:WIBER_CONSOLE ? ($env:WIBER_CONSOLE, @()) : ($start.FileName, @($start.ArgumentList))
         $socket = Join-Path ([IO.Path]::GetTempPath()) "wiber-tmux-$(New-Guid)"
-        $ports = (Get-InternalType Processes.FreePorts)::PickNodes(1)[0]
+        $ports = (Get-InternalType Admin.Processes.FreePorts)::PickNodes(1)[0]
 
         # With addresses instead of a file, doctor does not check the machine.
         $addresses = $cluster.Nodes.Uri -join ','

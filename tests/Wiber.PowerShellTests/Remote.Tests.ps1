@@ -7,7 +7,7 @@ BeforeAll {
     [string] $file = Join-Path (New-Item (Join-Path $TestDrive 'host') -ItemType Directory) 'cluster.toml'
     New-ConfigFile $file
     Add-Content $file "[security]`ntokens = `"api-tokens`"`n"
-    $env:WIBER_TOKEN = (Get-InternalType Security.TokenFile)::Add((Join-Path $TestDrive 'host' 'api-tokens'), 'me', 'Admin')
+    $env:WIBER_TOKEN = (Get-InternalType Platform.Security.TokenFile)::Add((Join-Path $TestDrive 'host' 'api-tokens'), 'me', 'Admin')
     Start-WiberCluster -Config $file -Timeout 60
     [string] $address = (Get-WiberNode -Config $file).Uri
     Connect-WiberCluster -Uri $address
@@ -49,7 +49,7 @@ Describe 'By address' -Tag NotOnWine {
     }
 
     It 'the dashboard restarts the node, and ends with its pipeline' {
-        [int] $dashboardPort = (Get-InternalType Processes.FreePorts)::Pick(1)[0]
+        [int] $dashboardPort = (Get-InternalType Admin.Processes.FreePorts)::Pick(1)[0]
         $dashboard = Start-Pipeline $address "Show-WiberDashboard -Port $dashboardPort"
         try {
             Wait-Until { $dashboard.Output.Count } 'the dashboard' 60
@@ -63,7 +63,7 @@ Describe 'By address' -Tag NotOnWine {
             $null = Stop-Pipeline $dashboard
         }
 
-        Wait-Until { -not (Get-InternalType Processes.PortState)::IsTaken('127.0.0.1', $dashboardPort) } 'the dashboard to end'
+        Wait-Until { -not (Get-InternalType Platform.Processes.PortState)::IsTaken('127.0.0.1', $dashboardPort) } 'the dashboard to end'
     }
 
     It 'the node cannot be killed, but it can be stopped' {

@@ -23,12 +23,13 @@ function Get-ModuleSearchPath {
 # A type literal finds only public types.
 function Get-InternalType {
     param([string] $Name)
-    [Wiber.Client.Setup.InstalledNode].Assembly.GetType("Wiber.Client.$Name") ?? [Wiber.Client.WiberClient].Assembly.GetType("Wiber.Client.$Name", $true)
+    $library = Join-Path ([Wiber.Client.WiberClient].Assembly.Location | Split-Path) "Wiber.$($Name.Split('.')[0]).dll"
+    [Reflection.Assembly]::LoadFrom($library).GetType("Wiber.$Name", $true)
 }
 
 # Returns the CLI's program, followed by its leading arguments.
 function Get-CliCommand {
-    $start = (Get-InternalType Processes.ConsoleExecutable)::CreateStart()
+    $start = (Get-InternalType Admin.Processes.ConsoleExecutable)::CreateStart()
     $env:WIBER_CONSOLE ? $env:WIBER_CONSOLE : @($start.FileName) + $start.ArgumentList
 }
 
@@ -61,7 +62,7 @@ function Stop-ScenarioCluster {
 # Writes the file of a cluster with one node, on ports that nothing uses.
 function New-ConfigFile {
     param([string] $Path)
-    $node = (Get-InternalType Processes.FreePorts)::PickNodes(1)[0]
+    $node = (Get-InternalType Admin.Processes.FreePorts)::PickNodes(1)[0]
     Set-Content $Path "[cluster]`nname = `"own`"`n[[node]]`nid = `"only`"`nhost = `"127.0.0.1`"`nport = $($node.Port)`npeer_port = $($node.PeerPort)`n"
 }
 

@@ -8,7 +8,7 @@ BeforeAll {
     $file = Join-Path $folder 'cluster.toml'
     New-ConfigFile $file
     Add-Content $file "[security]`ntokens = `"api-tokens`"`n"
-    $global:wiberSecret = ConvertTo-SecureString ((Get-InternalType Security.TokenFile)::Add((Join-Path $folder 'api-tokens'), 'me', 'Admin')) -AsPlainText -Force
+    $global:wiberSecret = ConvertTo-SecureString ((Get-InternalType Platform.Security.TokenFile)::Add((Join-Path $folder 'api-tokens'), 'me', 'Admin')) -AsPlainText -Force
 
     # As Microsoft.PowerShell.SecretManagement gives a secret that is text.
     function global:Get-Secret {
@@ -99,7 +99,7 @@ Describe 'A token from a vault' -Tag NotOnWine {
         $shop.Source | Should -Be cluster
         Send-WiberMessage shop.orders tea -Token $shop.Token
         (Get-WiberToken 'sh*').Rules | Should -Contain 'allow:write:topic:shop.*'
-        (Get-InternalType Security.ApiToken)::ReadFile((Join-Path $folder 'shop.token')) |
+        [Wiber.Client.Security.ApiRole].Assembly.GetType('Wiber.Client.Security.ApiToken')::ReadFile((Join-Path $folder 'shop.token')) |
             Should -Be (ConvertFrom-SecureString $shop.Token -AsPlainText)
         Get-WiberToken shop | Revoke-WiberToken
         (Get-WiberToken).Name | Should -Be me

@@ -64,7 +64,7 @@ public sealed partial class LayerTests
     {
         string[] above = [.. Below.Keys.Except([layer, .. Below[layer]]).Select(other => Root + other)];
 
-        TestResult result = NodeTypes.Value
+        NetArchTest.Rules.TestResult result = NodeTypes.Value
             .That().ResideInNamespaceMatching($@"^Wiber\.Node\.{layer}(\.|$)")
             .ShouldNot().HaveDependencyOnAny(above)
             .GetResult();
@@ -111,7 +111,7 @@ public sealed partial class LayerTests
     [Fact]
     public void Kafka_messages_depend_on_no_other_layer()
     {
-        TestResult result = NodeTypes.Value
+        NetArchTest.Rules.TestResult result = NodeTypes.Value
             .That().ResideInNamespace(Root + "Api.Kafka.Protocol")
             .ShouldNot().HaveDependencyOnAny([.. Below["Api"].Select(layer => Root + layer)])
             .GetResult();

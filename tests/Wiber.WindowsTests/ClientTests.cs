@@ -15,7 +15,7 @@ public sealed class ClientTests(WindowsBuild windows) : IAsyncLifetime
 
     private string Login => $"set WIBER_CONFIG={Addresses}\nset WIBER_TOKEN={_cluster.AdminToken}\nset WIBER_CA=ca.pem";
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         // Wine does not match IP addresses in certificates.
         _cluster = await TestCluster.StartAsync(
@@ -23,7 +23,7 @@ public sealed class ClientTests(WindowsBuild windows) : IAsyncLifetime
         File.Copy(_cluster.Config.Tls!.Authority, Path.Combine(_folder, "ca.pem"));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _cluster.DisposeAsync();
         Directory.Delete(_folder, recursive: true);

@@ -20,7 +20,7 @@ public sealed class ConsoleTests(WindowsBuild windows) : IAsyncLifetime
 
     private string Data => Path.Combine(Folder, "data of nodes");
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
         if (!OperatingSystem.IsWindows())
         {
@@ -36,10 +36,10 @@ public sealed class ConsoleTests(WindowsBuild windows) : IAsyncLifetime
             Path.GetFileName(Data),
             new RaftOptions { ElectionTimeoutMsMin = 2_000, ElectionTimeoutMsMax = 3_000 },
             FreePorts.PickNodes(3)).Save();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (WindowsBuild.FindObstacle() is null)
         {

@@ -37,7 +37,7 @@ public sealed class WindowsBuild : IAsyncLifetime
 
     public static string ToWindows(string path) => $"Z:{path.Replace('/', '\\')}";
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (FindObstacle() is not null)
         {
@@ -54,10 +54,10 @@ public sealed class WindowsBuild : IAsyncLifetime
         Assert.True(install.ExitCode == 0, install.ToString());
     }
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         Directory.Delete(_folder, recursive: true);
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     /// <summary>Runs the installed <c>wiber.exe</c> to its end.</summary>

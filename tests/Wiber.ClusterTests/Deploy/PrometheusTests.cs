@@ -15,9 +15,9 @@ public sealed class PrometheusTests : IAsyncLifetime
 
     private readonly TemporaryFolder _folder = new();
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (ClusterConfig config in Hosts.Select(ConfigOf).Where(File.Exists).Select(path => ClusterConfig.Load(path)))
         {

@@ -16,13 +16,13 @@ public sealed class GatewayVerbTests : IAsyncLifetime
 
     private string ConfigPath => Path.Combine(_folder, ClusterConfig.DefaultFileName);
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
         ClusterConfigWriter.Save(new ClusterConfig("gateway", ConfigPath, "data", new RaftOptions(), FreePorts.PickNodes(1)));
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         ClusterConfig config = ClusterConfig.Load(ConfigPath);
         await new NodeProcess(config, config.Nodes[0]).KillAsync();

@@ -7,7 +7,6 @@ using Wiber.Protocol.Api;
 using Wiber.Protocol.Processes;
 using Wiber.Testing;
 using Wiber.Testing.Networks;
-using Xunit.Abstractions;
 
 namespace Wiber.ClusterTests.Hosts;
 

@@ -3,7 +3,6 @@ using System.Text.RegularExpressions;
 using Wiber.Admin.Processes;
 using Wiber.Client.Configuration;
 using Wiber.Testing;
-using Xunit.Abstractions;
 
 namespace Wiber.ClusterTests.Hosts;
 

@@ -3,7 +3,6 @@ using Wiber.Client.Configuration;
 using Wiber.Client.Processes;
 using Wiber.Testing;
 using Wiber.Testing.Networks;
-using Xunit.Abstractions;
 
 namespace Wiber.ClusterTests.Hosts;
 

@@ -1,6 +1,5 @@
 using Wiber.Testing;
 using Wiber.Testing.Networks;
-using Xunit.Abstractions;
 
 namespace Wiber.ClusterTests.Hosts;
 

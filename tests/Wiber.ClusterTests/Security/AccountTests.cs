@@ -30,9 +30,9 @@ public sealed class AccountTests : IAsyncLifetime
 
     private string ConfigPath => $"{_folder}/{ClusterConfig.DefaultFileName}";
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _gateway?.Kill();
         _gateway?.Dispose();

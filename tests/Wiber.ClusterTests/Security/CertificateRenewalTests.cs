@@ -31,7 +31,7 @@ public sealed class CertificateRenewalTests : IAsyncLifetime
 
     private NodeConfig Node => _host.Nodes[0];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _admin = ClusterSetup.Create(Path.Combine(_folder, "admin", "cluster.toml"), ["127.0.0.1"], new ClusterSetupOptions());
         NodeConfig free = FreePorts.PickNodes(1)[0];
@@ -44,7 +44,7 @@ public sealed class CertificateRenewalTests : IAsyncLifetime
         await RunAsync("up", "--timeout", "60");
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await new NodeProcess(_host, Node).KillAsync();
         Directory.Delete(_folder, recursive: true);

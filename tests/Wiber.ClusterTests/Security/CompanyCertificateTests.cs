@@ -10,7 +10,6 @@ using Wiber.Client.Api;
 using Wiber.Client.Configuration;
 using Wiber.Platform.Security;
 using Wiber.Testing;
-using Wiber.UnitTests.Client.Processes;
 
 namespace Wiber.ClusterTests.Security;
 

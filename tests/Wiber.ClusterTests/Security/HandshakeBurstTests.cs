@@ -2,7 +2,6 @@ using System.Diagnostics.Tracing;
 using System.Reflection;
 using Wiber.Client;
 using Wiber.Testing;
-using Xunit.Abstractions;
 
 namespace Wiber.ClusterTests.Security;
 

@@ -15,9 +15,9 @@ public sealed class SecureClusterFixture : IAsyncLifetime
     /// <summary>Path of a file beside the authority's certificate.</summary>
     public string FileOf(string name) => Path.Combine(Path.GetDirectoryName(Authority)!, name);
 
-    public async Task InitializeAsync() =>
+    public async ValueTask InitializeAsync() =>
         Cluster = await TestCluster.StartAsync(
             hasLinePorts: true, hasChatPorts: true, security: Security, profile: TestProfile.Local);
 
-    public async Task DisposeAsync() => await Cluster.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Cluster.DisposeAsync();
 }

@@ -29,13 +29,13 @@ public sealed class WaySurroundings : IAsyncLifetime
 
     public Uri Gateway => _gateway!.Address;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Cluster = await TestCluster.StartAsync(nodes: 1, hasLinePorts: true, hasChatPorts: true, profile: TestProfile.Local);
         _gateway = await GatewayHost.StartAsync(new GatewayOptions { Cluster = Cluster.Config, Port = FreePorts.Pick(1)[0] });
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         Http.Dispose();
         await _gateway!.DisposeAsync();

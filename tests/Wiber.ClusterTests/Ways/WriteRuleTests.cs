@@ -164,10 +164,10 @@ public sealed class WriteRuleTests(WriteRuleTests.Nodes nodes) : IClassFixture<W
 
         public HttpClient Http { get; } = new();
 
-        public async Task InitializeAsync() =>
+        public async ValueTask InitializeAsync() =>
             Cluster = await TestCluster.StartAsync(raft: TestTiming.Stable.Raft, hasLinePorts: true, profile: TestProfile.Local);
 
-        public async Task DisposeAsync()
+        public async ValueTask DisposeAsync()
         {
             Http.Dispose();
             await Cluster.DisposeAsync();

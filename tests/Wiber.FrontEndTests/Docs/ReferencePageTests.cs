@@ -12,7 +12,7 @@ public sealed class ReferencePageTests
     private const string Switch = "WIBER_DOCS";
     private const string Write = "write";
     private const string Regenerate =
-        $"{Switch}={Write} dotnet test tests/Wiber.UnitTests -c Release --filter {nameof(ReferencePageTests)}";
+        $"{Switch}={Write} dotnet test tests/Wiber.FrontEndTests -c Release --filter {nameof(ReferencePageTests)}";
 
     private const string Notice = $"<!-- Generated. Edit the help in the source, then run: {Regenerate} -->";
 

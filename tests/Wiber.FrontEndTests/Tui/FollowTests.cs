@@ -22,14 +22,14 @@ public sealed class FollowTests : IAsyncLifetime
 
     private string ConfigPath => Path.Combine(_directory, "cluster.toml");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         NodeConfig[] nodes = FreePorts.PickNodes(1);
         new ClusterConfig("followers", ConfigPath, "data", new RaftOptions(), nodes).Save();
         _node = await FakeApiNode.StartAsync((context, _) => AnswerAsync(context), nodes[0].ClientUri.Port);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _node!.DisposeAsync();
         Directory.Delete(_directory, recursive: true);

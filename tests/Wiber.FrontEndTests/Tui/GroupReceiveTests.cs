@@ -20,14 +20,14 @@ public sealed class GroupReceiveTests : IAsyncLifetime
 
     private string ConfigPath => Path.Combine(_directory, "cluster.toml");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         NodeConfig[] nodes = FreePorts.PickNodes(1);
         new ClusterConfig("receivers", ConfigPath, "data", new RaftOptions(), nodes).Save();
         _node = await ScriptedGroupNode.StartAsync(endOffset: 8, port: nodes[0].ClientUri.Port);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Node.DisposeAsync();
         Directory.Delete(_directory, recursive: true);

@@ -21,6 +21,6 @@ internal static class ScreenFile
         Assert.True(
             actual == expected,
             $"{Path.GetFileName(path)} differs (- expected, + shown). If that is right: {Switch}={Rewrite} dotnet test "
-                + $"tests/Wiber.UnitTests -c Release --filter {testClass}\n{LineDiff.Between(expected, actual)}");
+                + $"tests/Wiber.FrontEndTests -c Release --filter {testClass}\n{LineDiff.Between(expected, actual)}");
     }
 }

@@ -18,14 +18,14 @@ public sealed class TextArgumentTests : IAsyncLifetime
 
     private string ConfigPath => Path.Combine(_directory, "cluster.toml");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         NodeConfig[] nodes = FreePorts.PickNodes(1);
         new ClusterConfig("texts", ConfigPath, "data", new RaftOptions(), nodes).Save();
         _node = await FakeApiNode.StartAsync((context, _) => FakeApiNode.StoredAsync(context), nodes[0].ClientUri.Port);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _node!.DisposeAsync();
         Directory.Delete(_directory, recursive: true);

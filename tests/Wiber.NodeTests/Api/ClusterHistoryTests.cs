@@ -25,7 +25,7 @@ public sealed class ClusterHistoryTests : IAsyncLifetime
 
     private string Backup => Path.Combine(_folder, "x.wiberbackup");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _node.InitializeAsync();
         _client = new WiberClient([_node.Http.BaseAddress!], LongTimeouts.Client);
@@ -34,7 +34,7 @@ public sealed class ClusterHistoryTests : IAsyncLifetime
         await SendAsync("old", 2);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _client.Dispose();
         await _node.DisposeAsync();

@@ -8,7 +8,6 @@ using Wiber.Client.Consuming;
 using Wiber.Node.Background.Archiving;
 using Wiber.NodeTests.Api.OpenApi;
 using Wiber.Testing;
-using Xunit.Abstractions;
 
 namespace Wiber.NodeTests.Background;
 
@@ -20,9 +19,9 @@ public sealed class QueueRetentionTests(ITestOutputHelper output) : IAsyncLifeti
     private readonly SkippingClockSource _clock = new();
     private SingleNode _node = null!;
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() => _node.DisposeAsync();
+    public ValueTask DisposeAsync() => _node.DisposeAsync();
 
     [Fact]
     public async Task A_month_of_daily_jobs_leaves_disk_use_flat_beside_a_dead_job()

@@ -30,7 +30,7 @@ public sealed class TimeGapTests : IAsyncLifetime
     private (long Messages, bool HasGroup, bool HasId) Kept =>
         (Count("jobs"), Broker.Groups.HasGroup("billing"), Broker.Transactions.Describe("tx") is not null);
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _node.InitializeAsync();
         using WiberClient client = Connect();
@@ -46,7 +46,7 @@ public sealed class TimeGapTests : IAsyncLifetime
         await _node.Get<LogProposer>().ProposeAsync(new InitTransactions("tx", ProducerEpoch.None, 1_000), Caller.Cluster);
     }
 
-    public Task DisposeAsync() => _node.DisposeAsync();
+    public ValueTask DisposeAsync() => _node.DisposeAsync();
 
     [Theory]
     [InlineData(false)]

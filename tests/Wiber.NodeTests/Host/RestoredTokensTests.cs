@@ -15,9 +15,9 @@ public sealed class RestoredTokensTests : IAsyncLifetime
 {
     private readonly GuardedNode _node = new();
 
-    public Task InitializeAsync() => _node.InitializeAsync();
+    public ValueTask InitializeAsync() => _node.InitializeAsync();
 
-    public Task DisposeAsync() => _node.DisposeAsync();
+    public ValueTask DisposeAsync() => _node.DisposeAsync();
 
     [Fact]
     public async Task A_replacement_revives_only_the_tokens_that_the_operator_confirms_and_a_copy_none_of_the_backup()

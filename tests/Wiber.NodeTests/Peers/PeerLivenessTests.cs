@@ -38,9 +38,9 @@ public sealed class PeerLivenessTests(SingleNode node) : IClassFixture<SingleNod
         ReplyTimeout = TimeSpan.FromMinutes(10),
     };
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _peer.Dispose();
         if (_server is not null)

@@ -31,6 +31,7 @@ public sealed class ReleasedSurfaceTests(SingleNode node) : IClassFixture<Single
     private static readonly string[] Undocumented = File.ReadAllLines(Path.Combine(Folder(), "undocumented.txt"));
 
     [Theory]
+    [InlineData("Wiber.Protocol")]
     [InlineData("Wiber.Client")]
     [InlineData("extensions/Admin")]
     [InlineData("extensions/Hosting")]

@@ -17,14 +17,14 @@ public sealed class WholeRunTests(SingleNode node) : IClassFixture<SingleNode>, 
     private readonly string _name = $"n{Guid.NewGuid():n}"[..7];
     private readonly List<Task> _workers = [];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _client.CreateQueueAsync(_name, new() { Attempts = 1 });
         await _client.CreateQueueAsync($"{_name}-rows", new() { Attempts = 1 });
         await _client.CreateScheduleAsync(_name, "0 2 29 2 *", _name, "file", new() { SkipIfUnfinished = true });
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _deadline.CancelAsync();
         await Task.WhenAll(_workers);

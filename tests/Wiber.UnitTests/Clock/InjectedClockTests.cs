@@ -4,6 +4,7 @@ using Mono.Cecil.Cil;
 using Wiber.Admin.Reading;
 using Wiber.Client;
 using Wiber.Node.Raft;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.UnitTests.Clock;
 
@@ -14,7 +15,8 @@ namespace Wiber.UnitTests.Clock;
 public sealed partial class InjectedClockTests
 {
     [Theory]
-    [InlineData(typeof(WiberClient), "Clocks.cs: CancelAfter, Clocks.cs: get_TickCount64")]
+    [InlineData(typeof(LinkedTimeout), "Clocks.cs: CancelAfter, Clocks.cs: get_TickCount64")]
+    [InlineData(typeof(WiberClient), "")]
     [InlineData(typeof(TopicReader), "")]
     [InlineData(typeof(RaftCore), "PeerNetwork.cs: Sleep")]
     public void Only_the_listed_calls_bypass_the_injected_clock(Type inAssembly, string allowed)
@@ -43,7 +45,8 @@ public sealed partial class InjectedClockTests
     [GeneratedRegex(
         """
         /Wiber\.Client/(Transport/ | Consuming/ | Reading/ | WiberClient\.(Jobs|Read|Requests)\.cs)
-        | /extensions/Admin/(Consuming | Reading)/
+        | /Wiber\.Protocol/Transport/
+        | /extensions/Admin/(Queues | Reading)/
         | /Wiber\.Node/Peers/(ControlStream | Peer(Endpoint|Link|Liveness|Network|Stream|StreamContent))\.cs
         | /Wiber\.Node/Api/(Connections/(ProgressTimeout|RequestReader) | Json/PackedBody)\.cs
         """,

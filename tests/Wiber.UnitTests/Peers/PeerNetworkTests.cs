@@ -21,9 +21,9 @@ public sealed class PeerNetworkTests : IAsyncLifetime
         NullLogger.Instance,
         exception => Assert.Fail(exception.Message));
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync() => await _network.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _network.DisposeAsync();
 
     [Fact]
     public void So_many_strangers_and_no_more_get_an_answer()

@@ -56,9 +56,9 @@ public sealed class ReplicaLoopTests : IAsyncLifetime
         _loop.Start();
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() => _stopped ??= _loop.DisposeAsync().AsTask().WaitAsync(Patience);
+    public ValueTask DisposeAsync() => new(_stopped ??= _loop.DisposeAsync().AsTask().WaitAsync(Patience));
 
     [Fact]
     public async Task Rounds_never_overlap_and_no_event_is_missed_however_many_threads_bring_them()

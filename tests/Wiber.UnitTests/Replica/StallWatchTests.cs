@@ -22,9 +22,9 @@ public sealed class StallWatchTests : IAsyncLifetime
 
     public StallWatchTests() => _watch = new ReplicaStallWatch(Status, () => new LogIndex(_applied), electionTimeoutMsMax: 600);
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() => _watch.DisposeAsync().AsTask();
+    public ValueTask DisposeAsync() => _watch.DisposeAsync();
 
     [Fact]
     public void Elections_do_not_stall_a_node()

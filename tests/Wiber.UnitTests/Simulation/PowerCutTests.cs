@@ -1,5 +1,4 @@
 using Wiber.Simulation.Runs;
-using Xunit.Abstractions;
 
 namespace Wiber.UnitTests.Simulation;
 

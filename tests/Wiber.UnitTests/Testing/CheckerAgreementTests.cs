@@ -1,7 +1,6 @@
 using Wiber.Fixtures;
 using Wiber.Testing.Histories;
 using Wiber.Testing.Linearizability;
-using Xunit.Abstractions;
 
 namespace Wiber.UnitTests.Testing;
 

@@ -2,7 +2,7 @@ namespace Wiber.UnitTests.Testing;
 
 public sealed class UserVariablesTests
 {
-    /// <summary>jit.runsettings sets these for the test process.</summary>
+    /// <summary>tests/jit.runsettings sets these for the test process.</summary>
     [Theory]
     [InlineData("WIBER_CONFIG")]
     [InlineData("WIBER_CLUSTER__NAME")]

@@ -1,9 +1,6 @@
 using System.Reflection;
-using Xunit.Abstractions;
 using Xunit.Sdk;
-
-[assembly: TestFramework("Wiber.UnitTests.ClassScheduler", "Wiber.UnitTests")]
-[assembly: CollectionBehavior(MaxParallelThreads = -1)]
+using Xunit.v3;
 
 namespace Wiber.Fixtures;
 
@@ -11,7 +8,7 @@ namespace Wiber.Fixtures;
 /// Replaces xUnit's one limit on concurrent test classes by three. A class without an asynchronous test computes, so one runs per core.
 /// The others mostly wait for sockets, disks and timers, and would leave the cores idle under that limit.
 /// </summary>
-public sealed class ClassScheduler(IMessageSink diagnostics) : XunitTestFramework(diagnostics)
+public sealed class ClassScheduler : XunitTestFramework
 {
     private static readonly SemaphoreSlim Computing = new(Math.Min(Environment.ProcessorCount, 16));
 
@@ -20,37 +17,29 @@ public sealed class ClassScheduler(IMessageSink diagnostics) : XunitTestFramewor
 
     private static readonly SemaphoreSlim Sleeping = new(2);
 
-    protected override ITestFrameworkExecutor CreateExecutor(AssemblyName assemblyName) =>
-        new Executor(assemblyName, SourceInformationProvider, DiagnosticMessageSink);
+    protected override ITestFrameworkExecutor CreateExecutor(Assembly assembly) => new Executor(new XunitTestAssembly(assembly, configFilePath: null));
 
-    private sealed class Executor(AssemblyName name, ISourceInformationProvider sources, IMessageSink diagnostics)
-        : XunitTestFrameworkExecutor(name, sources, diagnostics)
+    private sealed class Executor(IXunitTestAssembly assembly) : XunitTestFrameworkExecutor(assembly)
     {
-        protected override async void RunTestCases(
-            IEnumerable<IXunitTestCase> testCases, IMessageSink executionMessageSink, ITestFrameworkExecutionOptions executionOptions)
-        {
-            using var runner = new Runner(TestAssembly, testCases, DiagnosticMessageSink, executionMessageSink, executionOptions);
-            await runner.RunAsync();
-        }
+        public override async ValueTask RunTestCases(
+            IReadOnlyCollection<IXunitTestCase> testCases, IMessageSink executionMessageSink, ITestFrameworkExecutionOptions executionOptions,
+            CancellationToken cancellationToken) =>
+            await new Runner().Run(TestAssembly, testCases, new WineGaps(executionMessageSink), executionOptions, cancellationToken);
     }
 
-    private sealed class Runner(
-        ITestAssembly assembly, IEnumerable<IXunitTestCase> cases, IMessageSink diagnostics, IMessageSink results, ITestFrameworkExecutionOptions options)
-        : XunitTestAssemblyRunner(assembly, cases, diagnostics, results, options)
+    private sealed class Runner : XunitTestAssemblyRunner
     {
-        protected override async Task<RunSummary> RunTestCollectionAsync(
-            IMessageBus messageBus, ITestCollection testCollection, IEnumerable<IXunitTestCase> testCases, CancellationTokenSource cancellationTokenSource)
+        protected override async ValueTask<RunSummary> RunTestCollection(
+            XunitTestAssemblyRunnerContext context, IXunitTestCollection testCollection, IReadOnlyCollection<IXunitTestCase> testCases)
         {
-            IXunitTestCase[] tests = [.. testCases];
-            SemaphoreSlim slots = tests[0].TestMethod.TestClass.Class.ToRuntimeType().IsDefined(typeof(SleepsAttribute)) ? Sleeping
-                : tests.All(test => test.Method.ReturnType.ToRuntimeType() == typeof(void)) ? Computing
+            SemaphoreSlim slots = testCases.First().TestClass.Class.IsDefined(typeof(SleepsAttribute)) ? Sleeping
+                : testCases.All(test => test.TestMethod.ReturnType == typeof(void)) ? Computing
                 : Waiting;
             await slots.WaitAsync();
             try
             {
-                using var bus = new WineGaps(messageBus);
                 SynchronizationContext.SetSynchronizationContext(WineGaps.Threads ?? SynchronizationContext.Current);
-                return await base.RunTestCollectionAsync(bus, testCollection, tests, cancellationTokenSource);
+                return await base.RunTestCollection(context, testCollection, testCases);
             }
             finally
             {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Reflection;
 using Xunit.Sdk;
+using Xunit.v3;
 
 namespace Wiber.Fixtures;
 
@@ -32,5 +33,8 @@ public sealed class FullSearchTheoryAttribute : TheoryAttribute
 [AttributeUsage(AttributeTargets.Method, AllowMultiple = true)]
 public sealed class FullSearchDataAttribute(params object[] row) : DataAttribute
 {
-    public override IEnumerable<object[]> GetData(MethodInfo testMethod) => SeededSearch.IsFull ? [row] : [];
+    public override ValueTask<IReadOnlyCollection<ITheoryDataRow>> GetData(MethodInfo testMethod, DisposalTracker disposalTracker) =>
+        new(SeededSearch.IsFull ? [new TheoryDataRow(row)] : []);
+
+    public override bool SupportsDiscoveryEnumeration() => true;
 }

@@ -1,10 +1,10 @@
-using Xunit.Abstractions;
 using Xunit.Sdk;
+using Xunit.v3;
 
 namespace Wiber.Fixtures;
 
 /// <summary>Reports a test as skipped if it failed inside a cryptographic function that Wine lacks. Any other failure stays one.</summary>
-internal sealed class WineGaps(IMessageBus results) : IMessageBus
+internal sealed class WineGaps(IMessageSink results) : IMessageSink
 {
     public const string NoKeys = "Wine cannot create ECDSA keys";
 
@@ -22,15 +22,23 @@ internal sealed class WineGaps(IMessageBus results) : IMessageBus
     /// </summary>
     public static SynchronizationContext? Threads { get; } = IsWine ? new MaxConcurrencySyncContext(64) : null;
 
-    public bool QueueMessage(IMessageSinkMessage message) => results.QueueMessage(
-        IsWine && message is ITestFailed failed && FindReason(string.Concat(failed.StackTraces)) is { } reason
-            ? new TestSkipped(failed.Test, reason)
-            : message);
+    public bool OnMessage(IMessageSinkMessage message) => results.OnMessage(
+        IsWine && message is ITestFailed failed && FindReason(string.Concat(failed.StackTraces)) is { } reason ? Skip(failed, reason) : message);
 
-    /// <summary>The runner owns the other bus.</summary>
-    public void Dispose()
+    private static TestSkipped Skip(ITestFailed failed, string reason) => new()
     {
-    }
+        AssemblyUniqueID = failed.AssemblyUniqueID,
+        TestCollectionUniqueID = failed.TestCollectionUniqueID,
+        TestClassUniqueID = failed.TestClassUniqueID,
+        TestMethodUniqueID = failed.TestMethodUniqueID,
+        TestCaseUniqueID = failed.TestCaseUniqueID,
+        TestUniqueID = failed.TestUniqueID,
+        ExecutionTime = failed.ExecutionTime,
+        FinishTime = failed.FinishTime,
+        Output = failed.Output,
+        Warnings = failed.Warnings,
+        Reason = reason,
+    };
 
     private static string? FindReason(string stack) => Array.Find(Missing, gap => stack.Contains(gap.Method, StringComparison.Ordinal)).Reason;
 }

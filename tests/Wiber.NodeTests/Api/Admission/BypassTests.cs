@@ -35,6 +35,7 @@ public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
     [InlineData(nameof(AdmittedBatch), nameof(AdmittedBatch.Admit), "Publisher")]
     [InlineData(nameof(WriteOperation), nameof(WriteOperation.Check), "Publisher WriteOperation")]
     [InlineData(nameof(KeyRules), nameof(KeyRules.PlanDeletions), "WriteOperation")]
+    [InlineData(nameof(LogProposer), nameof(LogProposer.ProposeCleanUpAsync), "Publisher")]
     [InlineData(nameof(DelayedIdRules), nameof(DelayedIdRules.FindConflicts), "WriteOperation")]
     [InlineData(nameof(Originals), nameof(Originals.PayloadDiffers), "DelayedIdRules WriteResult")]
     public void Every_write_is_a_write_operation(string type, string name, string callers) =>
@@ -51,9 +52,6 @@ public sealed class BypassTests(GuardedNode node) : IClassFixture<GuardedNode>
     public void Only_these_classes_act_without_a_token() => Assert.Equal(
         [
             "DeadCauseScan", "DelayedMessages", "GroupCoordinator", "MemberChanges", "MemberEviction", "PeerTokensEndpoint", "ProducerIds",
-
-            // It deletes the older values of a key that an admitted publish has replaced, as compaction would.
-            "Publisher",
             "RestoreLogin",
         ],
         FindCallersInApi(method => method.DeclaringType.Name == nameof(Caller) && method.Name == $"get_{nameof(Caller.Cluster)}"));

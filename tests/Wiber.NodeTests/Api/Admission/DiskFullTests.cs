@@ -22,7 +22,7 @@ public sealed class DiskFullTests : IAsyncLifetime
     private readonly SingleNode _node = new() { HasAllPorts = true };
     private WiberClient _client = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _node.InitializeAsync();
         _client = new WiberClient([_node.Get<NodeConfig>().ClientUri], new WiberClientOptions { Token = "" });
@@ -30,7 +30,7 @@ public sealed class DiskFullTests : IAsyncLifetime
         await TestCluster.WaitUntilAsync(() => Task.FromResult(_node.Broker.ClusterVersion > 1), "the cluster version");
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _client.Dispose();
         await _node.DisposeAsync();

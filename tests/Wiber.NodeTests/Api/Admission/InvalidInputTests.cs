@@ -20,9 +20,9 @@ public sealed class InvalidInputTests : IAsyncLifetime
 {
     private readonly SingleNode _node = new() { HasAllPorts = true };
 
-    public Task InitializeAsync() => _node.InitializeAsync();
+    public ValueTask InitializeAsync() => _node.InitializeAsync();
 
-    public Task DisposeAsync() => _node.DisposeAsync();
+    public ValueTask DisposeAsync() => _node.DisposeAsync();
 
     [Fact]
     public async Task Kafka_requests_with_an_invalid_topic_name_are_rejected()

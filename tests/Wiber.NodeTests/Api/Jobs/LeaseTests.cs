@@ -12,16 +12,18 @@ using Wiber.Testing;
 namespace Wiber.NodeTests.Api.Jobs;
 
 /// <summary>The lease route of a single node, used over plain HTTP. Each test has a queue and a topic of one name.</summary>
-public sealed partial class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime, IDisposable
+public sealed partial class LeaseTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime
 {
     private readonly WiberClient _client = new([node.Http.BaseAddress!]);
 
-    public Task InitializeAsync() => TestCluster.WaitUntilAsync(
+    public async ValueTask InitializeAsync() => await TestCluster.WaitUntilAsync(
         () => Task.FromResult(node.Broker.ClusterVersion >= Node.Broker.ClusterVersion.Archive), "cluster version 3");
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose() => _client.Dispose();
+    public ValueTask DisposeAsync()
+    {
+        _client.Dispose();
+        return ValueTask.CompletedTask;
+    }
 
     [Fact]
     public async Task Workers_finish_every_job_once_and_in_key_order_while_partitions_are_added()

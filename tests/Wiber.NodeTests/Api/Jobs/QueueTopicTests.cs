@@ -14,18 +14,17 @@ using Wiber.Testing;
 namespace Wiber.NodeTests.Api.Jobs;
 
 /// <summary>No command for topics or groups damages a queue silently.</summary>
-public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNode>, IAsyncLifetime, IDisposable
+public sealed class QueueTopicTests(GuardedNode node) : IClassFixture<GuardedNode>, IAsyncLifetime
 {
     private readonly CancellationTokenSource _deadline = new(TimeSpan.FromMinutes(2));
     private readonly WiberClient _admin = new([node.Http.BaseAddress!], new WiberClientOptions { Token = node.TokenOf(ApiRole.Admin) });
 
-    public Task InitializeAsync() =>
-        TestCluster.WaitUntilAsync(() => Task.FromResult(node.Broker.Supports(ClusterFeature.JobRows)), "the newest cluster version");
+    public ValueTask InitializeAsync() =>
+        new(TestCluster.WaitUntilAsync(() => Task.FromResult(node.Broker.Supports(ClusterFeature.JobRows)), "the newest cluster version"));
 
-    public Task DisposeAsync() => _deadline.CancelAsync();
-
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
+        await _deadline.CancelAsync();
         _deadline.Dispose();
         _admin.Dispose();
     }

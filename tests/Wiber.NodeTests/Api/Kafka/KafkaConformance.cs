@@ -19,13 +19,13 @@ public sealed class KafkaConformance : IAsyncLifetime
 
     internal SingleNode Node { get; } = new() { HasAllPorts = true };
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await Node.InitializeAsync();
         await ConnectAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _wire.Dispose();
         await Node.DisposeAsync();

@@ -28,14 +28,14 @@ public sealed class KafkaLimitTests : IAsyncLifetime
 
     private NodeLimits Limits => _node.Get<NodeLimits>();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _node.InitializeAsync();
         await CreateTopicAsync("t");
         _wire = await KafkaWire.ConnectAsync(_node);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _wire.Dispose();
         try

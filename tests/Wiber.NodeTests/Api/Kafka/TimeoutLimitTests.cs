@@ -19,9 +19,9 @@ public sealed class TimeoutLimitTests : IAsyncLifetime
         },
     };
 
-    public Task InitializeAsync() => _node.InitializeAsync();
+    public ValueTask InitializeAsync() => _node.InitializeAsync();
 
-    public Task DisposeAsync() => _node.DisposeAsync();
+    public ValueTask DisposeAsync() => _node.DisposeAsync();
 
     [Fact]
     public async Task Timeouts_within_the_limits_are_accepted_and_others_are_rejected()

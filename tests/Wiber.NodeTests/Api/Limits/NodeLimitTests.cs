@@ -33,9 +33,9 @@ public sealed class NodeLimitTests : IAsyncLifetime
         },
     };
 
-    public Task InitializeAsync() => _node.InitializeAsync();
+    public ValueTask InitializeAsync() => _node.InitializeAsync();
 
-    public Task DisposeAsync() => _node.DisposeAsync();
+    public ValueTask DisposeAsync() => _node.DisposeAsync();
 
     [Fact]
     public async Task Bodies_over_the_bound_are_refused_until_others_are_done()

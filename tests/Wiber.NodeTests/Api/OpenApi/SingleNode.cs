@@ -92,7 +92,7 @@ public class SingleNode : IAsyncLifetime
     internal T Get<T>()
         where T : notnull => _server!.Services.GetRequiredService<T>();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var raft = new RaftOptions { ElectionTimeoutMsMin = 100, ElectionTimeoutMsMax = 200, HeartbeatMs = 20 };
         raft = Voters is null ? raft : new RaftOptions();
@@ -115,7 +115,7 @@ public class SingleNode : IAsyncLifetime
         _document = OpenApiDocument.Parse(await Http.GetStringAsync("/openapi.json"));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         Http.Dispose();
         await StopAsync();

@@ -18,15 +18,15 @@ public sealed class ConditionalPublishTests(SingleNode node) : IClassFixture<Sin
     private readonly WiberClient _client = new([node.Http.BaseAddress!]);
     private readonly string _topic = Guid.NewGuid().ToString("N");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _client.CreateTopicAsync(new NewTopic { Topic = _topic, CleanupPolicy = CleanupPolicies.Compact });
     }
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _client.Dispose();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     [Fact]

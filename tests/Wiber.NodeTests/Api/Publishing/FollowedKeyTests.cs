@@ -30,17 +30,17 @@ public sealed class FollowedKeyTests(SingleNode node) : IClassFixture<SingleNode
     private readonly WiberClient _client = new([node.Http.BaseAddress!]);
     private readonly string _topic = Guid.NewGuid().ToString("N");
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await TestCluster.WaitUntilAsync(
             () => Task.FromResult(node.Broker.Supports(ClusterFeature.JobRows)), "the cluster version to be raised");
         await _client.CreateTopicAsync(new NewTopic { Topic = _topic, Partitions = Partitions, CleanupPolicy = CleanupPolicies.Compact });
     }
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _client.Dispose();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     [Theory]

@@ -99,7 +99,7 @@ public sealed partial class QuotaTests(TeamsNode node) : IClassFixture<TeamsNode
         using Team shop = await node.AddTeamAsync(("topics", 1));
 
         await Task.WhenAll(Enumerable.Range(0, 12).Select(
-            i => Record.ExceptionAsync(() => shop.Client.CreateTopicAsync(new NewTopic { Topic = $"{shop.Name}{i}" }))));
+            i => Record.ExceptionAsync(() => shop.Client.CreateTopicAsync(new NewTopic { Topic = $"{shop.Name}{i}" })).AsTask()));
 
         Assert.Single(await shop.Client.GetTopicsAsync(), topic => topic.Topic.StartsWith(shop.Name, StringComparison.Ordinal));
     }

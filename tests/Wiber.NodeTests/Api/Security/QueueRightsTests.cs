@@ -17,12 +17,12 @@ public sealed class QueueRightsTests(GuardedNode node) : IClassFixture<GuardedNo
 
     private WiberClient Admin => Connect(node.TokenOf(ApiRole.Admin));
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _clients.ForEach(client => client.Dispose());
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     [Fact]

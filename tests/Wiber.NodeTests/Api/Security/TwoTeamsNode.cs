@@ -46,7 +46,7 @@ public sealed class TwoTeamsNode : GuardedNode, IAsyncLifetime
     public WiberClient ClientOf(string token) =>
         new([Http.BaseAddress!], new WiberClientOptions { Token = token, CallTimeout = TimeSpan.FromSeconds(60) });
 
-    async Task IAsyncLifetime.InitializeAsync()
+    async ValueTask IAsyncLifetime.InitializeAsync()
     {
         await InitializeAsync();
         await TestCluster.WaitUntilAsync(

@@ -15,13 +15,13 @@ public sealed class CompactedTopicTests(SingleNode node) : IClassFixture<SingleN
 
     private readonly WiberClient _client = new([node.Http.BaseAddress!]);
 
-    public Task InitializeAsync() => TestCluster.WaitUntilAsync(
+    public async ValueTask InitializeAsync() => await TestCluster.WaitUntilAsync(
         () => Task.FromResult(node.Broker.ClusterVersion == ClusterVersion.Newest), "the cluster version is raised");
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _client.Dispose();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     [Fact]

@@ -16,7 +16,7 @@ using Wiber.Testing;
 namespace Wiber.NodeTests.Client.Consuming;
 
 /// <summary>Goal: a follower gets each line of a job once, or a gap in its place. Method: real workers on a real node.</summary>
-public sealed class JobFollowingTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime, IDisposable
+public sealed class JobFollowingTests(SingleNode node) : IClassFixture<SingleNode>, IAsyncLifetime
 {
     private static readonly PrintedLines Printed = new()
     {
@@ -32,14 +32,12 @@ public sealed class JobFollowingTests(SingleNode node) : IClassFixture<SingleNod
     private readonly CancellationTokenSource _deadline = new(TimeSpan.FromMinutes(2));
     private readonly WiberClient _client = new([node.Http.BaseAddress!]);
 
-    public Task InitializeAsync() =>
-        TestCluster.WaitUntilAsync(() => Task.FromResult(node.Broker.Supports(ClusterFeature.QueueHistory)), "the upgrade");
+    public ValueTask InitializeAsync() =>
+        new(TestCluster.WaitUntilAsync(() => Task.FromResult(node.Broker.Supports(ClusterFeature.QueueHistory)), "the upgrade"));
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
-        _deadline.Cancel();
+        await _deadline.CancelAsync();
         _deadline.Dispose();
         _client.Dispose();
     }

@@ -18,13 +18,13 @@ public sealed class RunClientTests(SingleNode node) : IClassFixture<SingleNode>,
     private readonly string _split = $"s{Guid.NewGuid():n}";
     private readonly string _rows = $"r{Guid.NewGuid():n}";
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _client.CreateQueueAsync(_split, new() { Attempts = 1 });
         await _client.CreateQueueAsync(_rows, new() { Attempts = 1 });
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _deadline.CancelAsync();
         await Task.WhenAll(_workers)

@@ -242,7 +242,7 @@ public sealed class HostedDeployTests(SingleNode node) : HostedJobBench(node)
 
         // A worker counts the others once a second, so it knows that it is alone when this job is due.
         await Jobs.StartAsync(Queue, new Refund("may", 1), delay: TimeSpan.FromSeconds(1.5));
-        await WaitForLogAsync("no handler for the job type Wiber.UnitTests.Client.Hosting.HostedDeployTests.Refund");
+        await WaitForLogAsync("no handler for the job type Wiber.NodeTests.Client.Hosting.HostedDeployTests.Refund");
 
         Assert.Equal(0, (await Client.GetGroupAsync(Queue)).Jobs!.Dead);
     }

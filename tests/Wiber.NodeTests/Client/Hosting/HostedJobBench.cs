@@ -31,9 +31,9 @@ public abstract class HostedJobBench(SingleNode node) : IClassFixture<SingleNode
 
     private protected JobStarter Jobs => Hosts[^1].Services.GetRequiredService<JobStarter>();
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (IHost host in Hosts)
         {

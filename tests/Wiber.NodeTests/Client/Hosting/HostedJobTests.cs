@@ -14,7 +14,7 @@ namespace Wiber.NodeTests.Client.Hosting;
 /// <summary>Typed jobs, results and declarations of a host, with an in-process node.</summary>
 public sealed class HostedJobTests(SingleNode node) : HostedJobBench(node)
 {
-    private const string Prefix = "Wiber.UnitTests.Client.Hosting.HostedJobTests.";
+    private const string Prefix = "Wiber.NodeTests.Client.Hosting.HostedJobTests.";
 
     [Fact]
     public async Task Each_type_of_a_shared_queue_reaches_its_own_handler_even_with_the_same_properties()

@@ -6,7 +6,7 @@ namespace Wiber.NodeTests.Client.Hosting;
 
 public sealed class JobRouterTests
 {
-    private const string Space = "Wiber.UnitTests.Client.Hosting";
+    private const string Space = "Wiber.NodeTests.Client.Hosting";
 
     [Theory]
     [InlineData(typeof(Version1.Sync), $"{Space}.Version1.Sync")]

@@ -41,7 +41,7 @@ public sealed class SalvageSample : IAsyncLifetime
 
     internal ArchiveFile FirstFile => _node.Archive.View.Files[0];
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Log.AppendCommand(new RaiseVersion(ClusterVersion.Newest, LogIndex.Zero));
         Log.AppendTopic("plain");
@@ -81,10 +81,10 @@ public sealed class SalvageSample : IAsyncLifetime
         Files[StorageLayout.Members] = EncodeMembers(1);
     }
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         Directory.Delete(_folder, recursive: true);
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     internal static byte[] EncodeMembers(int count)

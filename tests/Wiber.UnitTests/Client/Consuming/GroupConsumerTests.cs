@@ -24,13 +24,13 @@ public sealed class GroupConsumerTests : IAsyncLifetime
 
     private ScriptedGroupNode Node => _node!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _node = await ScriptedGroupNode.StartAsync(endOffset: 8);
         _client = new WiberClient([_node.Uri], _clock.Options with { CallTimeout = Deadline });
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _client!.Dispose();
         await _node!.DisposeAsync();

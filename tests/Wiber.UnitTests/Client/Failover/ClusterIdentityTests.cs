@@ -25,9 +25,9 @@ public sealed class ClusterIdentityTests : IAsyncLifetime
     private FakeApiNode _n1 = null!;
     private FakeApiNode _n2 = null!;
 
-    public async Task InitializeAsync() => (_n1, _n2) = (await StartAsync("n1"), await StartAsync("n2"));
+    public async ValueTask InitializeAsync() => (_n1, _n2) = (await StartAsync("n1"), await StartAsync("n2"));
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _n1.DisposeAsync();
         await _n2.DisposeAsync();

@@ -28,7 +28,7 @@ public sealed class PublishConnectionTests : IAsyncLifetime
     private Stream _server = null!;
     private Task _closed = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var accepted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _node = await FakeApiNode.StartAsync();
@@ -46,7 +46,7 @@ public sealed class PublishConnectionTests : IAsyncLifetime
         await accepted.Task.WaitAsync(Deadline);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _connections.Dispose();
         _sender.Dispose();

@@ -27,9 +27,9 @@ public sealed class ResendTests : IAsyncLifetime
     private int _storedCount;
     private volatile bool _losesAnswers;
 
-    public async Task InitializeAsync() => _node = await FakeApiNode.StartAsync(AnswerAsync);
+    public async ValueTask InitializeAsync() => _node = await FakeApiNode.StartAsync(AnswerAsync);
 
-    public async Task DisposeAsync() => await _node.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _node.DisposeAsync();
 
     [Theory]
     [InlineData(null)]

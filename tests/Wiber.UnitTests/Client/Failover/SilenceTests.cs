@@ -23,13 +23,13 @@ public sealed class SilenceTests : IAsyncLifetime
     private FakeApiNode _second = null!;
     private WiberClient _client = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         (_first, _second) = (await FakeApiNode.StartAsync(RespondAsync), await FakeApiNode.StartAsync(RespondAsync));
         _client = new WiberClient([_first.Uri, _second.Uri], PolicyBench.NoTimeouts with { Time = _clock });
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _client.Dispose();
 

@@ -44,7 +44,7 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
         _groups = new GroupsHandler(node.Broker.Groups, _coordinator, proposer, _ => new(Leader));
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _coordinator.Start();
         await TestCluster.WaitUntilAsync(
@@ -53,7 +53,7 @@ public sealed class GroupHandlerTests : IClassFixture<SingleNode>, IAsyncLifetim
         Assert.True(made.IsSuccessStatusCode || made.StatusCode == HttpStatusCode.Conflict);
     }
 
-    public async Task DisposeAsync() => await _coordinator.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _coordinator.DisposeAsync();
 
     [Fact]
     public async Task Two_members_share_a_topic_in_every_version()

@@ -13,9 +13,9 @@ public sealed class NegativeCommitTests : IAsyncLifetime
 {
     private readonly SingleNode _node = new() { HasAllPorts = true };
 
-    public Task InitializeAsync() => _node.InitializeAsync();
+    public ValueTask InitializeAsync() => _node.InitializeAsync();
 
-    public Task DisposeAsync() => _node.DisposeAsync();
+    public ValueTask DisposeAsync() => _node.DisposeAsync();
 
     [Fact]
     public async Task A_negative_offset_is_read_back_and_counts_as_the_start_or_as_no_offset()

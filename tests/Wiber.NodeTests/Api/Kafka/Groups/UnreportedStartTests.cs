@@ -14,9 +14,9 @@ public sealed class UnreportedStartTests : IAsyncLifetime
 {
     private readonly SingleNode _node = new() { HasAllPorts = true };
 
-    public Task InitializeAsync() => _node.InitializeAsync();
+    public ValueTask InitializeAsync() => _node.InitializeAsync();
 
-    public Task DisposeAsync() => _node.DisposeAsync();
+    public ValueTask DisposeAsync() => _node.DisposeAsync();
 
     [Theory]
     [InlineData(true)]

@@ -28,7 +28,7 @@ public sealed class TransactionTests : IAsyncLifetime
     private WiberClient _client = null!;
     private KafkaWire _wire = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await _node.InitializeAsync();
         _client = new WiberClient([_node.Http.BaseAddress!], LongTimeouts.Client);
@@ -36,7 +36,7 @@ public sealed class TransactionTests : IAsyncLifetime
         await _client.CreateTopicAsync(new NewTopic { Topic = "t" });
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _wire.Dispose();
         _client.Dispose();

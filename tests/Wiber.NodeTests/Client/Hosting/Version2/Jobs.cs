@@ -3,11 +3,11 @@ using Wiber.Client.Hosting;
 namespace Wiber.NodeTests.Client.Hosting.Version2;
 
 /// <summary>Renamed, with a new property.</summary>
-[FormerJobName("Wiber.UnitTests.Client.Hosting.Version1.Invoice")]
+[FormerJobName("Wiber.NodeTests.Client.Hosting.Version1.Invoice")]
 internal sealed record Bill(int Number, string? Currency = "EUR");
 
 /// <summary>With a new property. Unlike a real deploy, this assembly has both versions, so they need to be joined.</summary>
-[FormerJobName("Wiber.UnitTests.Client.Hosting.Version1.Summary")]
+[FormerJobName("Wiber.NodeTests.Client.Hosting.Version1.Summary")]
 internal sealed record Summary(string Month, int Copies = 1);
 
 /// <summary>A new type.</summary>
