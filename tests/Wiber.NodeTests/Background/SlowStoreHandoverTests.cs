@@ -28,9 +28,9 @@ public sealed class SlowStoreHandoverTests : IAsyncLifetime
         _nodes = [.. voters.Select((_, own) => new SingleNode { Voters = (voters, own) })];
     }
 
-    public ValueTask InitializeAsync() => Task.WhenAll(_nodes.Select(node => node.InitializeAsync().AsTask()));
+    public async ValueTask InitializeAsync() => await Task.WhenAll(_nodes.Select(node => node.InitializeAsync().AsTask()));
 
-    public ValueTask DisposeAsync() => Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
+    public async ValueTask DisposeAsync() => await Task.WhenAll(_nodes.Select(node => node.DisposeAsync().AsTask()));
 
     [Fact]
     public async Task A_leader_that_applies_slowly_but_steadily_hands_over()
