@@ -7,6 +7,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Simulation.Checks.Jobs;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Clients;
 
@@ -77,7 +78,7 @@ internal sealed class ClientOracle(IReadOnlyList<string> topics, LogModel model)
         ReadLinearizably(outcome.Entry.Index);
     }
 
-    public QueueModel Queue => model.Queue;
+    public QueueChecker Queue => model.Queue;
 
     /// <summary>Somebody was shown a state that is the newest.</summary>
     public void ReadLinearizably(LogIndex applied) => Known = LogIndex.Max(Known, applied);

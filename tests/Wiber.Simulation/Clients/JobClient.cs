@@ -7,6 +7,7 @@ using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Protocol.Messages;
 using Wiber.Simulation.Checks;
+using Wiber.Simulation.Checks.Jobs;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Cluster;
 using Wiber.Simulation.Runs;
@@ -76,7 +77,7 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
     {
         if (StopsWorkers)
         {
-            _reset ??= _call.Leader.Broker.Groups.DescribeGroup(QueueModel.Name) is { Members.Count: 0, Partitions: [_, ..] }
+            _reset ??= _call.Leader.Broker.Groups.DescribeGroup(QueueChecker.Name) is { Members.Count: 0, Partitions: [_, ..] }
                 ? CreateReset()
                 : null;
             return _reset is null ? null : Proposal.Of(EntryKind.Command, JobMutants.Change(world.Mutant, _reset).Encode());
@@ -94,11 +95,11 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
         bool skips = world.Chance(200);
         PartitionOffset[] offsets =
         [
-            .. _call.Leader.Broker.Groups.DescribeGroup(QueueModel.Name)!.Partitions.Select(each => skips
-                ? new PartitionOffset(each.Partition, each.EndOffset, QueueModel.SkipMark)
+            .. _call.Leader.Broker.Groups.DescribeGroup(QueueChecker.Name)!.Partitions.Select(each => skips
+                ? new PartitionOffset(each.Partition, each.EndOffset, QueueChecker.SkipMark)
                 : new PartitionOffset(each.Partition, Math.Max(0, each.EndOffset - world.Random.Next(100)))),
         ];
-        return new ResetOffsets(QueueModel.Name, offsets) { SkipsJobs = skips };
+        return new ResetOffsets(QueueChecker.Name, offsets) { SkipsJobs = skips };
     }
 
     private Proposal CreateChild(JobId parent)
@@ -107,10 +108,10 @@ internal sealed class JobClient(World world, int client, IReadOnlyList<Simulated
         {
             bool waits = world.Chance(400);
             var link = new RunLink(
-                $"{QueueModel.Name}/{parent.Offset}", parent.Partition.Partition, parent.Offset,
+                $"{QueueChecker.Name}/{parent.Offset}", parent.Partition.Partition, parent.Offset,
                 waits && world.Mutant != Mutant.JobIgnoresItsRun);
             _lastChild =
-                link.AddTo(Encode(model.Topics.Find(parent.Partition.Topic)!, waits ? QueueModel.WaitMark : "", new JobStart { Parent = link }));
+                link.AddTo(Encode(model.Topics.Find(parent.Partition.Topic)!, waits ? QueueChecker.WaitMark : "", new JobStart { Parent = link }));
         }
 
         return Proposal.Of(EntryKind.Messages, _lastChild);

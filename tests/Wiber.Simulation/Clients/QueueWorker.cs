@@ -9,6 +9,7 @@ using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks;
+using Wiber.Simulation.Checks.Jobs;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Clients.Transport;
 using Wiber.Simulation.Cluster;
@@ -22,7 +23,7 @@ namespace Wiber.Simulation.Clients;
 /// </summary>
 internal sealed class QueueWorker
 {
-    private const string Group = QueueModel.Name;
+    private const string Group = QueueChecker.Name;
 
     private readonly World _world;
     private readonly JobClient _user;
@@ -120,13 +121,13 @@ internal sealed class QueueWorker
     {
         int attempts = _random.Next(5);
         var backoff = new RetryBackoff(_random.Next(1_000), 8_000);
-        int startsPerSecond = QueueModel.StartsPerSecond * (_world.Mutant == Mutant.RateLimitDoubled ? 2 : 1);
+        int startsPerSecond = QueueChecker.StartsPerSecond * (_world.Mutant == Mutant.RateLimitDoubled ? 2 : 1);
         var declaration = new QueueDeclaration(leader.Broker, Group, policy => policy with
         {
             Attempts = attempts,
             Backoff = backoff,
             Rate = backoff.FirstMs % 3 == 0 ? new(startsPerSecond, 1_000) : default,
-            StartWithinMs = backoff.FirstMs % 2 == 0 ? QueueModel.StartWithinMs : 0,
+            StartWithinMs = backoff.FirstMs % 2 == 0 ? QueueChecker.StartWithinMs : 0,
         })
         {
             Topic = _topics[0],
@@ -208,7 +209,7 @@ internal sealed class QueueWorker
 
         if (choice is 4 or 5)
         {
-            return new LimitQueue(Group, _random.Next(2) * _random.Next(1, 4) * QueueModel.LimitStep);
+            return new LimitQueue(Group, _random.Next(2) * _random.Next(1, 4) * QueueChecker.LimitStep);
         }
 
         if (choice is >= 6 and < 12 && _world.Oracle.Queue.ListUnfinished() is { Length: > 0 } jobs)
@@ -241,7 +242,7 @@ internal sealed class QueueWorker
                 .. _held.Take(1).Select(id => new JobResult(id, 1, JobResultKind.Started)),
                 .. byFailure[false].Select(id => _random.Next(16) switch
                 {
-                    0 => new JobResult(id, 1, JobResultKind.Postponed) { DelayMs = QueueModel.PostponeMs },
+                    0 => new JobResult(id, 1, JobResultKind.Postponed) { DelayMs = QueueChecker.PostponeMs },
                     1 => new JobResult(id, 1, JobResultKind.Released),
                     _ => new JobResult(id, 1, JobResultKind.Acknowledged),
                 }),
@@ -296,7 +297,7 @@ internal sealed class QueueWorker
 
     private void Receive(LeaseResult result, LogIndex entry)
     {
-        QueueModel model = _world.Oracle.Queue;
+        QueueChecker model = _world.Oracle.Queue;
         (_isPaused, _after, _unconfirmed) = (result.IsPaused, new LogIndex((ulong)result.Lease), null);
         foreach (StoredMessage message in result.Messages)
         {

@@ -7,6 +7,7 @@ using Wiber.Node.Raft;
 using Wiber.Protocol.Api.Groups;
 using Wiber.Protocol.Messages;
 using Wiber.Simulation.Checks;
+using Wiber.Simulation.Checks.Jobs;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Cluster;
 
@@ -40,10 +41,10 @@ internal sealed class SendBackClient(World world, IReadOnlyList<SimulatedNode> n
 
     private void Send(SimulatedNode leader, JobId dead)
     {
-        if (leader.Broker.Jobs.TryFindJobs(QueueModel.Name, jobs => jobs.Find(dead), out FoundJob job) && job.Status == JobStatus.Dead)
+        if (leader.Broker.Jobs.TryFindJobs(QueueChecker.Name, jobs => jobs.Find(dead), out FoundJob job) && job.Status == JobStatus.Dead)
         {
             world.Tally.Add("send-backs");
-            IEnumerable<QueueStep> steps = new SendBack(leader.Broker, QueueModel.Name, mayDelete: _ => world.Chance(800)).Run([job]);
+            IEnumerable<QueueStep> steps = new SendBack(leader.Broker, QueueChecker.Name, mayDelete: _ => world.Chance(800)).Run([job]);
             new SimulatedSteps(world, leader, "a send-back").Run(world.Chance(500) ? steps : steps.Take(1), _ => { });
         }
     }

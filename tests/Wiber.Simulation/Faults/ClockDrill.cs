@@ -9,6 +9,7 @@ using Wiber.Node.Raft;
 using Wiber.Node.Replica;
 using Wiber.Protocol.Api;
 using Wiber.Simulation.Checks;
+using Wiber.Simulation.Checks.Jobs;
 using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Clients;
 using Wiber.Simulation.Cluster;
@@ -98,8 +99,8 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
         ScheduleDefinition definition = ScheduleClient.Definition with { Missed = missed };
         Commit(new PutSchedule(ScheduleModel.Name, LogIndex.Zero, ScheduleState.Active, MedianUs / Second * Second, definition));
         Declare();
-        ApplyOutcome joined = Commit(new JoinGroup(QueueModel.Name, Worker, "", 60_000, [Jobs]) { IsQueue = true });
-        _poll = new ExchangeJobs(QueueModel.Name, Worker, joined.Group!.JoinedAt, LogIndex.Zero);
+        ApplyOutcome joined = Commit(new JoinGroup(QueueChecker.Name, Worker, "", 60_000, [Jobs]) { IsQueue = true });
+        _poll = new ExchangeJobs(QueueChecker.Name, Worker, joined.Group!.JoinedAt, LogIndex.Zero);
 
         // A retry may store a second message.
         long offset = Publish(Jobs).BaseOffset;
@@ -114,7 +115,7 @@ internal sealed class ClockDrill(World world, IReadOnlyList<SimulatedNode> nodes
     private void Declare()
     {
         MessageBroker newest = nodes.MaxBy(node => node.AppliedIndex)!.Broker;
-        var declaration = new QueueDeclaration(newest, QueueModel.Name, policy => policy with { Attempts = 0 }) { Topic = Jobs };
+        var declaration = new QueueDeclaration(newest, QueueChecker.Name, policy => policy with { Attempts = 0 }) { Topic = Jobs };
         foreach (QueueStep.Propose step in declaration.Run().Cast<QueueStep.Propose>())
         {
             step.Outcome = Commit(step.Command);

@@ -46,7 +46,7 @@ public sealed partial class InjectedClockTests
         """
         /Wiber\.Client/(Transport/ | Consuming/ | Reading/ | WiberClient\.(Jobs|Read|Requests)\.cs)
         | /Wiber\.Protocol/Transport/
-        | /extensions/Admin/(Queues | Reading)/
+        | /extensions/Admin/(Queues/Queue | Reading/)
         | /Wiber\.Node/Peers/(ControlStream | Peer(Endpoint|Link|Liveness|Network|Stream|StreamContent))\.cs
         | /Wiber\.Node/Api/(Connections/(ProgressTimeout|RequestReader) | Json/PackedBody)\.cs
         """,

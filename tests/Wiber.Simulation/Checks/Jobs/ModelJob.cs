@@ -1,21 +1,38 @@
-using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Raft;
 using Wiber.Protocol.Api.Groups;
 
-namespace Wiber.UnitTests.Broker.Jobs.Model;
+namespace Wiber.Simulation.Checks.Jobs;
 
 /// <summary>A job as <see cref="ModelQueue"/> expects it.</summary>
-internal sealed class ModelJob(JobId position, TestMessage message, long startedUs)
+internal class ModelJob(JobId position, JobContent message, long startedUs)
 {
+    /// <summary>The <see cref="DelayedUntilUs"/> of a job that waits for its run.</summary>
+    public const long HeldUs = long.MaxValue;
+
     public JobId Position => position;
 
-    public TestMessage Message => message;
+    public JobContent Message => message;
 
-    public long StartedUs => startedUs;
+    public long StartedUs { get; } = startedUs;
+
+    /// <summary>Its place in the log among all jobs.</summary>
+    public long Order { get; init; } = startedUs;
 
     public JobStatus State { get; set; } = JobStatus.Waiting;
 
     public bool IsUnfinished => State < JobStatus.Done;
+
+    public bool IsDead => State == JobStatus.Dead && Copy is null;
+
+    /// <summary>How it counts in its run.</summary>
+    public RunOutcome Outcome => State switch
+    {
+        < JobStatus.Done => RunOutcome.Unfinished,
+        JobStatus.Done => RunOutcome.Done,
+        JobStatus.Dead => RunOutcome.Dead,
+        _ => RunOutcome.Cancelled,
+    };
 
     /// <summary>Whether a user can still cancel it.</summary>
     public bool IsOpen => IsUnfinished || State == JobStatus.Dead;
@@ -24,6 +41,8 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
     public long? Turn { get; set; }
 
     public bool IsDelayed { get; set; }
+
+    public long? DelayedUntilUs => IsDelayed ? Due.LatestUs : null;
 
     /// <summary>Whether it waits for its run. Such a job is also delayed, without a time.</summary>
     public bool IsHeld { get; set; }
@@ -40,7 +59,7 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
     public int LeaseCount { get; set; }
 
     /// <summary>The time in its message. A scan before that time delays the job, unless it was retried by hand or is a copy.</summary>
-    public long? HeaderDueUs { get; init; }
+    public long? HeaderDueUs { get; set; }
 
     /// <summary>When a retrying, postponed or delayed job is due. It is a range, because a backoff has jitter.</summary>
     public (long EarliestUs, long LatestUs) Due { get; set; }
@@ -49,6 +68,12 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
     public int Attempts { get; set; }
 
     public string? Worker { get; set; }
+
+    /// <summary>The entry that has leased it.</summary>
+    public LogIndex Lease { get; set; }
+
+    /// <summary>Whether it was leased as a suspect of a crash.</summary>
+    public bool IsAlone { get; set; }
 
     /// <summary>Whether its worker has reported the start, so that a crash can count as an attempt.</summary>
     public bool IsStarted { get; set; }
@@ -104,7 +129,7 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
     public ModelJob? Copy { get; set; }
 
     /// <summary>The job that this one is a copy of.</summary>
-    public ModelJob? Original { get; init; }
+    public ModelJob? Original { get; set; }
 
     public ModelJob First => Original?.First ?? this;
 
@@ -119,6 +144,8 @@ internal sealed class ModelJob(JobId position, TestMessage message, long started
 
     public override string ToString() => $"{Describe(position)} {State}";
 }
+
+internal sealed record JobContent(string Payload, string? Id, string? Key);
 
 /// <summary>The record of a job's last recorded attempt.</summary>
 internal sealed record ModelRecord(string Output, long StoredUs, bool IsPastRetention = false);

@@ -1,7 +1,7 @@
 using Wiber.Node.Broker.Model;
 using Wiber.Protocol.Api.Groups;
 
-namespace Wiber.UnitTests.Broker.Jobs.Model;
+namespace Wiber.Simulation.Checks.Jobs;
 
 // What the removal of messages, letters and records does to jobs, and which of them retention may and must remove.
 internal sealed partial class ModelQueue
@@ -46,22 +46,22 @@ internal sealed partial class ModelQueue
     /// <summary>Checks that retention may remove the message of a job, and removes it.</summary>
     public void ExpireMessage(ModelJob job)
     {
-        Assert.True(job.Removal is not null || job.IsPastRetention, $"retention removed the message of {job} early");
-        Assert.False(job.Removal is null && KeepsMessage(job), $"retention removed the message that {job} keeps");
+        Check.That(job.Removal is not null || job.IsPastRetention, $"retention removed the message of {job} early");
+        Check.That(job.Removal is not null || !KeepsMessage(job), $"retention removed the message that {job} keeps");
         RemoveMessage(job, Removal.Trimmed);
     }
 
     /// <summary>A job that is due is about to replace its record.</summary>
     public void ExpireRecord(ModelJob job)
     {
-        Assert.True(job.Record!.IsPastRetention, $"retention removed the record of {job} early");
-        Assert.False(job.KeepsRecord, $"retention removed the record that {job} keeps");
+        Check.That(job.Record!.IsPastRetention, $"retention removed the record of {job} early");
+        Check.That(!job.KeepsRecord, $"retention removed the record that {job} keeps");
         job.Record = null;
     }
 
     public void ExpireLetter(JobId letter)
     {
-        Assert.True(!Policy.IsDeclared && HasExpired(Letters[letter]), $"retention removed letter {letter.Offset} early");
+        Check.That(!Policy.IsDeclared && HasExpired(Letters[letter]), $"retention removed letter {letter.Offset} early");
         Letters.Remove(letter);
         if (Current.FirstOrDefault(job => job.Letter == letter) is { } owner)
         {
@@ -72,7 +72,7 @@ internal sealed partial class ModelQueue
     /// <summary>Checks that a declared queue may remove the letter of a job, and removes it.</summary>
     public void FreeLetter(ModelJob job)
     {
-        Assert.True(
+        Check.That(
             Policy.IsDeclared && job.State == JobStatus.Cancelled && HasExpired(job.EndedUs ?? job.DiscardedUs ?? job.StartedUs),
             $"retention removed the letter of {job} early");
         DeleteLetter(job);
@@ -100,14 +100,11 @@ internal sealed partial class ModelQueue
         long heldFromUs = Jobs.Values.Where(job => !IsReached(job)).Min(job => job.Copy?.StartedUs ?? job.EndedUs) ?? long.MaxValue;
         foreach (ModelJob job in Policy.IsDeclared ? Current.Where(job => !job.IsOpen && IsReached(job)) : [])
         {
-            Assert.False(
-                (job.Removal is null || (job.Letter is not null && !WasUndeclared))
-                    && !((job.EndedUs ?? job.DiscardedUs) >= heldFromUs)
-                    && HasExpired(Math.Max(job.StartedUs, job.EndedUs ?? job.DiscardedUs ?? 0) + RetentionSlackUs),
-                $"retention keeps the message or the letter of {job}");
-            Assert.False(
-                job.Record is { } record && HasExpired(record.StoredUs + RetentionSlackUs),
-                $"retention keeps the record of {job}");
+            bool isMessageOverdue = (job.Removal is null || (job.Letter is not null && !WasUndeclared))
+                && !((job.EndedUs ?? job.DiscardedUs) >= heldFromUs)
+                && HasExpired(Math.Max(job.StartedUs, job.EndedUs ?? job.DiscardedUs ?? 0) + RetentionSlackUs);
+            Check.That(!isMessageOverdue, $"retention keeps the message or the letter of {job}");
+            Check.That(job.Record is not { } record || !HasExpired(record.StoredUs + RetentionSlackUs), $"retention keeps the record of {job}");
         }
     }
 

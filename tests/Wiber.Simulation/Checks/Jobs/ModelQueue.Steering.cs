@@ -1,7 +1,7 @@
 using Wiber.Node.Broker.Model;
 using Wiber.Protocol.Api.Groups;
 
-namespace Wiber.UnitTests.Broker.Jobs.Model;
+namespace Wiber.Simulation.Checks.Jobs;
 
 // What a person does to jobs and to the queue.
 internal sealed partial class ModelQueue
@@ -10,7 +10,7 @@ internal sealed partial class ModelQueue
     {
         if (job is { State: JobStatus.Running, AwaitsLetter: false })
         {
-            job.State = JobStatus.Cancelling;
+            (job.State, job.IsAlone, job.IsStarted) = (JobStatus.Cancelling, false, false);
             Sign(job, by);
         }
         else if (job is { Worker: null, IsOpen: true })

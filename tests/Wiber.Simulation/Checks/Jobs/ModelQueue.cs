@@ -1,12 +1,13 @@
-using Wiber.Fixtures.Broker;
 using Wiber.Node.Broker.Model;
+using Wiber.Node.Raft;
 using Wiber.Protocol.Api.Groups;
 
-namespace Wiber.UnitTests.Broker.Jobs.Model;
+namespace Wiber.Simulation.Checks.Jobs;
 
 /// <summary>
-/// The rules of a queue, on a plain dictionary of jobs without any index or limit. Where the broker has a choice, such as which jobs
-/// to lease, the model checks that the choice is allowed and then follows it.
+/// The reference model of jobs: the rules of a queue, on a plain dictionary without any index or limit. Where the broker has a choice,
+/// such as which jobs to lease, the model checks that the choice is allowed and then follows it. The unit tests drive it with random
+/// operations, and <see cref="QueueChecker"/> with the log of a simulated cluster.
 /// </summary>
 /// <param name="readTimeUs">Returns the timestamp of the last entry.</param>
 /// <param name="isRead">Returns whether the queue has scanned a position, which it may do at any time.</param>
@@ -18,6 +19,9 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
 
     /// <summary>The messages of the dead-letter topic, with their timestamps.</summary>
     public Dictionary<JobId, long> Letters { get; } = [];
+
+    /// <summary>Called after a job has ended.</summary>
+    public Action<ModelJob>? Ended { get; set; }
 
     public ModelPolicy Policy { get; set; } = new();
 
@@ -46,23 +50,23 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
 
     public ModelJob[] FindHeld(string worker) => [.. Current.Where(job => job.Worker == worker)];
 
-    public void Start(JobId position, TestMessage message, long? dueUs, bool isDuplicate, bool isNoticed = true)
+    public void Start(JobId position, JobContent message, long? dueUs, bool isDuplicate, bool isNoticed = true)
     {
         ModelJob? known = Jobs.Values.Where(job => message.Id is not null && job.Message.Id == message.Id && job.Original is null)
             .MaxBy(job => job.StartedUs);
 
         // The id of a deleted message stays taken for as long as the message would have stayed.
-        Assert.True(known?.Removal == Removal.Deleted || isDuplicate == known is { Removal: null }, $"duplicate of {known}: {isDuplicate}");
+        Check.That(known?.Removal == Removal.Deleted || isDuplicate == known is { Removal: null }, $"duplicate of {known}: {isDuplicate}");
         if (isDuplicate)
         {
-            Assert.Equal(known!.Position, position);
+            Check.That(known!.Position == position, $"the duplicate of {known} is at {position}");
             return;
         }
 
         var job = new ModelJob(position, message, NowUs) { HeaderDueUs = dueUs };
         if (isNoticed && dueUs is { } us)
         {
-            (job.State, job.IsDelayed, job.Due) = (JobStatus.Postponed, true, (us, us));
+            Delay(job, us);
         }
 
         Jobs.Add(position, job);
@@ -76,7 +80,7 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
         {
             if (job is { Change: null, HeaderDueUs: { } dueUs } && dueUs > NowUs)
             {
-                (job.State, job.IsDelayed, job.Due) = (JobStatus.Postponed, true, (dueUs, dueUs));
+                Delay(job, dueUs);
                 continue;
             }
 
@@ -86,14 +90,24 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
                 continue;
             }
 
-            Assert.True(FindBlocker(job, other => other.Turn is null) is null, $"{job} was read before an earlier job with its key");
-            (job.Turn, job.WokeUnderDeadline) = (++_lastTurn, false);
+            JoinLine(job, isScanned: true);
+            job.WokeUnderDeadline = false;
         }
     }
 
+    /// <summary>Puts a job at the end of its key's line. A scan follows the order of the log, across partitions.</summary>
+    public void JoinLine(ModelJob job, bool isScanned)
+    {
+        Check.That(!isScanned || FindBlocker(job, other => other.Turn is null) is null, $"{job} was read before an earlier job with its key");
+        job.Turn = ++_lastTurn;
+    }
+
+    public static void Delay(ModelJob job, long dueUs) =>
+        (job.State, job.IsDelayed, job.IsHeld, job.Due) = (JobStatus.Postponed, true, false, (dueUs, dueUs));
+
     /// <summary>Takes a follow-up out of the line of its key until its run has ended. It keeps its attempts.</summary>
     public static void Hold(ModelJob job) =>
-        (job.State, job.IsDelayed, job.IsHeld, job.Turn, job.Due) = (JobStatus.Postponed, true, true, null, (long.MaxValue, long.MaxValue));
+        (job.State, job.IsDelayed, job.IsHeld, job.Turn, job.Due) = (JobStatus.Postponed, true, true, null, (ModelJob.HeldUs, ModelJob.HeldUs));
 
     /// <summary>Ends up to a number of the delays that are due.</summary>
     public void Wake(long nowUs, int max)
@@ -101,21 +115,28 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
         foreach (ModelJob job in Current.Where(job => job.IsDelayed && job.Due.LatestUs <= nowUs)
             .OrderBy(job => job.Due.LatestUs).Take(max).ToArray())
         {
-            Enqueue(job);
-            job.WokeUnderDeadline = Policy.StartWithinMs > 0 && !isRead(job.Position);
+            Wake(job);
         }
+    }
+
+    public void Wake(ModelJob job)
+    {
+        Enqueue(job);
+        job.WokeUnderDeadline = Policy.StartWithinMs > 0 && !isRead(job.Position);
     }
 
     public void Lease(ModelJob job, string worker)
     {
-        Assert.True(HasFreeSlot(), $"{job} was leased while the queue is paused or at its limit");
-        Assert.True(IsDue(job, job.Due.EarliestUs), $"{job} was leased, but is not due");
-        Assert.False(job.First.MustWait, $"{job} was leased with outdated counts of its run");
-        Assert.True(FindBlocker(job) is null, $"{job} was leased before {FindBlocker(job)}, which has its key");
+        Check.That(HasFreeSlot(), $"{job} was leased while the queue is paused or at its limit");
+        Check.That(IsDue(job, job.Due.EarliestUs), $"{job} was leased, but is not due");
+        Check.That(!job.First.MustWait, $"{job} was leased with outdated counts of its run");
+        Check.That(FindBlocker(job) is null, $"{job} was leased before {FindBlocker(job)}, which has its key");
         (job.State, job.Worker, job.LeaseCount) = (JobStatus.Running, worker, job.LeaseCount + 1);
         LastStartUs = Policy.StartsEveryMs > 0 ? NowUs : LastStartUs;
-        job.AwaitsLetter = (job.HasFailedForGood || job.Attempts >= Policy.Attempts) && !job.MustRun;
     }
+
+    /// <summary>Whether a worker must dead-letter a job that it has leased, instead of running it.</summary>
+    public bool IsExhausted(ModelJob job) => (job.HasFailedForGood || job.Attempts >= Policy.Attempts) && !job.MustRun;
 
     /// <summary>A job that a worker without other jobs must get, or null.</summary>
     public ModelJob? FindRunnable() => HasFreeSlot() ? Current.FirstOrDefault(CanRun) : null;
@@ -142,10 +163,16 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
 
     public void Postpone(ModelJob job, long delayMs) => Return(job, JobStatus.Postponed, delayMs, delayMs);
 
-    public void Fail(ModelJob job, bool isPermanent)
+    /// <summary>After its last attempt, a job stays with its worker until its dead letter is stored. A limit of 0 is none.</summary>
+    public void Fail(ModelJob job, int attemptsMax)
     {
-        (job.Attempts, job.MustRun, job.IsLetterRejected, job.IsStarted) = (job.Attempts + 1, false, false, false);
-        job.AwaitsLetter = (isPermanent || job.Attempts >= Policy.Attempts) && job.State != JobStatus.Cancelling;
+        if (job.AwaitsLetter)
+        {
+            return;
+        }
+
+        (job.Attempts, job.MustRun, job.IsLetterRejected, job.IsStarted, job.IsAlone) = (job.Attempts + 1, false, false, false, false);
+        job.AwaitsLetter = attemptsMax > 0 && job.Attempts >= attemptsMax && job.State != JobStatus.Cancelling;
         job.HasFailedForGood = job.AwaitsLetter;
         if (!job.AwaitsLetter)
         {
@@ -158,7 +185,7 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
     public void Bury(ModelJob job, JobId? letter)
     {
         (job.Letter, job.IsLetterExpired, job.HadLetter) = (letter, false, letter is not null);
-        if (letter is null)
+        if (letter is null && job.Removal is not null)
         {
             EndWithoutMessage(job);
         }
@@ -175,7 +202,10 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
     }
 
     /// <summary>A crash counts as an attempt only if no other job can have caused it.</summary>
-    public void Leave(string worker, bool hasCrashed)
+    /// <param name="worker">The worker.</param>
+    /// <param name="hasCrashed">Whether its session has expired.</param>
+    /// <param name="isReturned">Selects the jobs that this entry returns, or null for all.</param>
+    public void Leave(string worker, bool hasCrashed, Predicate<ModelJob>? isReturned = null)
     {
         ModelJob[] held = FindHeld(worker);
         if (hasCrashed && held is [{ IsStarted: true, State: JobStatus.Running } only])
@@ -183,7 +213,15 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
             (only.Attempts, only.MustRun) = (only.Attempts + 1, false);
         }
 
-        Array.ForEach(held, Release);
+        Array.ForEach(isReturned is null ? held : Array.FindAll(held, isReturned), Release);
+    }
+
+    public void End(ModelJob job, JobStatus state)
+    {
+        Set(job, state);
+        job.EndedUs = NowUs;
+        Count(state, 1);
+        Ended?.Invoke(job);
     }
 
     private static bool IsInLine(ModelJob job) => job is { IsUnfinished: true, IsDelayed: false };
@@ -198,8 +236,9 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
         Policy.IsDeclared && state is JobStatus.Retrying or JobStatus.Postponed or JobStatus.Dead;
 
     private ModelJob? FindBlocker(ModelJob job, Func<ModelJob, bool>? counts = null) => job.Message.Key is { } key
-        ? Current.FirstOrDefault(other => IsInLine(other) && other.Message.Key == key && counts?.Invoke(other) != false
-            && (other.Turn ?? long.MaxValue, other.StartedUs).CompareTo((job.Turn ?? long.MaxValue, job.StartedUs)) < 0)
+        ? Current.FirstOrDefault(other => IsInLine(other) && other.Message.Key == key && other.Position.Partition.Topic == job.Position.Partition.Topic
+            && counts?.Invoke(other) != false
+            && (other.Turn ?? long.MaxValue, other.Order).CompareTo((job.Turn ?? long.MaxValue, job.Order)) < 0)
         : null;
 
     /// <summary>Puts a job at the end of its key's line. Unless it was only delayed, it has all its attempts again.</summary>
@@ -242,16 +281,12 @@ internal sealed partial class ModelQueue(Func<long> readTimeUs, Func<JobId, bool
         End(job, job.Removal == Removal.Trimmed ? JobStatus.Expired : JobStatus.Cancelled);
     }
 
-    private void End(ModelJob job, JobStatus state)
+    private void Set(ModelJob job, JobStatus state)
     {
-        Set(job, state);
-        job.EndedUs = NowUs;
-        Count(state, 1);
+        job.KeepsRecord = KeepsRecord(state) || (job.KeepsRecord && state == JobStatus.Waiting);
+        (job.State, job.Worker, job.Lease, job.WaitedMs) = (state, null, LogIndex.Zero, 0);
+        job.IsStarted = job.IsAlone = job.AwaitsLetter = job.IsDelayed = job.IsHeld = false;
     }
-
-    private void Set(ModelJob job, JobStatus state) =>
-        (job.State, job.Worker, job.IsStarted, job.AwaitsLetter, job.IsDelayed, job.IsHeld, job.WaitedMs, job.KeepsRecord) =
-            (state, null, false, false, false, false, 0, KeepsRecord(state) || (job.KeepsRecord && state == JobStatus.Waiting));
 
     private void Count(JobStatus state, int change) => Totals = state switch
     {

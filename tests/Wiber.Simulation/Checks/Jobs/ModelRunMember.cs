@@ -1,9 +1,9 @@
 using Wiber.Node.Broker.Model;
 
-namespace Wiber.UnitTests.Broker.Jobs.Model;
+namespace Wiber.Simulation.Checks.Jobs;
 
-/// <summary>A job of a run as <see cref="ModelFamilies"/> expects it.</summary>
-internal sealed class ModelMember(ModelJob job, string name, ModelMember? parent)
+/// <summary>A job of a run in the reference model.</summary>
+internal sealed class ModelRunMember(ModelJob job, string name, ModelRunMember? parent)
 {
     private readonly Dictionary<int, (int Attempt, int Start, int Next)> _lanes = [];
 
@@ -12,29 +12,43 @@ internal sealed class ModelMember(ModelJob job, string name, ModelMember? parent
 
     public string Name => name;
 
-    public ModelMember? Parent => parent;
+    public ModelRunMember? Parent => parent;
 
     /// <summary>By id, or by lane and position.</summary>
-    public Dictionary<string, ModelMember> Children { get; } = [];
+    public Dictionary<string, ModelRunMember> Children { get; } = [];
 
-    public RunOutcome Outcome { get; set; } = RunOutcome.Unfinished;
+    public RunOutcome Outcome { get; private set; } = RunOutcome.Unfinished;
+
+    /// <summary>The outcome with which it counts. It is an earlier one while an entry has left work on runs to later entries.</summary>
+    public RunOutcome Counted { get; set; } = RunOutcome.Unfinished;
 
     public bool IsHeld { get; set; }
 
-    public bool HasDied { get; set; }
+    public bool HasDied { get; private set; }
 
     public int Depth => parent is null ? 0 : parent.Depth + 1;
 
-    public ModelMember Root => parent?.Root ?? this;
+    public ModelRunMember Root => parent?.Root ?? this;
 
     /// <summary>Itself and its descendants.</summary>
-    public IEnumerable<ModelMember> Run => Children.Values.SelectMany(child => child.Run).Prepend(this);
+    public IEnumerable<ModelRunMember> Run => Children.Values.SelectMany(child => child.Run).Prepend(this);
 
     public RunCounts Counts =>
         new(Count(RunOutcome.Unfinished), Count(RunOutcome.Done), Count(RunOutcome.Dead), Count(RunOutcome.Cancelled));
 
     /// <summary>The unfinished children that wait for its run, with their unfinished descendants.</summary>
     public long HeldCount => Children.Values.Where(child => child.IsHeld).Sum(child => child.Counts.Unfinished);
+
+    /// <summary>A job that runs again outdates the counts of the follow-ups in all of its runs.</summary>
+    public void SetOutcome(RunOutcome outcome)
+    {
+        for (ModelRunMember? run = this; run is not null && outcome == RunOutcome.Unfinished && Outcome != outcome; run = run.Parent)
+        {
+            Array.ForEach([.. run.Children.Values], child => child.Job.MustWait = child.Job.IsFollowUp);
+        }
+
+        (Outcome, Counted, HasDied) = (outcome, outcome, HasDied || outcome == RunOutcome.Dead);
+    }
 
     /// <summary>Returns the positions of some more children without an id. A new attempt counts them again.</summary>
     public (int Attempt, int Start, int Next) PeekPosition(int lane)
@@ -47,5 +61,5 @@ internal sealed class ModelMember(ModelJob job, string name, ModelMember? parent
 
     public void SetPosition(int lane, (int Attempt, int Start, int Next) position) => _lanes[lane] = position;
 
-    private int Count(RunOutcome outcome) => Run.Count(each => each.Outcome == outcome);
+    private int Count(RunOutcome outcome) => Run.Count(each => each.Counted == outcome);
 }

@@ -2,8 +2,9 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
+using Wiber.Simulation.Checks.Models;
 
-namespace Wiber.Simulation.Checks.Models;
+namespace Wiber.Simulation.Checks.Jobs;
 
 /// <summary>
 /// Checks that published = done + dead + cancelled + expired + unfinished. A queue can start, and begin to count, in the middle of a

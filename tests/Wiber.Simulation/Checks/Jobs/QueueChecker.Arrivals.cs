@@ -9,14 +9,15 @@ using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Protocol.Api.Groups;
+using Wiber.Simulation.Checks.Models;
 
-namespace Wiber.Simulation.Checks.Models;
+namespace Wiber.Simulation.Checks.Jobs;
 
 // Messages become jobs, copies, letters and records.
-internal sealed partial class QueueModel
+internal sealed partial class QueueChecker
 {
     private readonly HashSet<JobId> _otherGroupsCopies = [];
-    private readonly Dictionary<JobId, ModelJob> _byKeptRecord = [];
+    private readonly Dictionary<JobId, LoggedJob> _byKeptRecord = [];
 
     /// <summary>Records that are stored can acknowledge their jobs in the same entry.</summary>
     public Expectation Acknowledge(LogEntry entry, Expectation expected)
@@ -42,7 +43,7 @@ internal sealed partial class QueueModel
 
     public void NoteEntry(LogEntry entry, Expectation expected)
     {
-        _nowUs = entry.Header.TimestampUs;
+        (_nowUs, _index) = (entry.Header.TimestampUs, entry.Index);
         if (expected is not { Status: ApplyStatus.Stored, Topic: { } topic, Places: { } places }
             || !MessageBatchReader.TryOpen(entry.Body.Span, out MessageBatchReader batch, out _))
         {
@@ -61,7 +62,7 @@ internal sealed partial class QueueModel
             }
             else if (topic.Name.EndsWith(JobOutput.TopicSuffix, StringComparison.Ordinal))
             {
-                _all.GetValueOrDefault(ParseId(Encoding.UTF8.GetString(batch.Current.Key).Split('/')[1..]))?.Record = id;
+                _all.GetValueOrDefault(ParseId(Encoding.UTF8.GetString(batch.Current.Key).Split('/')[1..]))?.RecordPosition = id;
             }
             else if (!_all.ContainsKey(id))
             {
@@ -80,13 +81,13 @@ internal sealed partial class QueueModel
     public void CheckRemovable(LogIndex index, JobId id)
     {
         Check.That(
-            _all.GetValueOrDefault(id) is null or { End: not (null or JobEnd.Dead), CancelledUs: null }
+            _all.GetValueOrDefault(id) is null or { IsUnfinished: false, IsDead: false, CancelledUs: null }
                 || _all[id].CancelledUs <= _expiredUs,
             $"entry {index} removes the message that job {id} keeps");
         Check.That(
-            _byKeptRecord.GetValueOrDefault(id) is not { End: JobEnd.Dead } dead
-                || dead.Record != id
-                || topics.Find(dead.Id.Partition.Topic) is null,
+            _byKeptRecord.GetValueOrDefault(id) is not { IsDead: true } dead
+                || dead.RecordPosition != id
+                || _topics.Find(dead.Position.Partition.Topic) is null,
             $"entry {index} removes the record {id}, which a dead job keeps");
     }
 
@@ -104,18 +105,19 @@ internal sealed partial class QueueModel
             return false;
         }
 
-        var job = new ModelJob(id, message.Has(MessageFields.Key) ? Encoding.UTF8.GetString(message.Key) : null, _all.Count);
+        var job = new LoggedJob(id, message.Has(MessageFields.Key) ? Encoding.UTF8.GetString(message.Key) : null, _nowUs) { Order = _all.Count };
         _all.Add(id, job);
+        _model.Jobs.Add(id, job);
         _jobs.Add(job);
         if (addressee is not null)
         {
-            ModelJob original =
+            LoggedJob original =
                 _all[id with { Offset = SentBackMark.FindOriginal(message, id.Partition.Topic, id.Partition.Partition)!.Value }];
             FollowCopy(index, original, job);
-            Check.That(original.End != JobEnd.Dead, $"{original.Id} is still dead after entry {index} has stored its copy");
+            Check.That(!original.IsDead, $"{original.Position} is still dead after entry {index} has stored its copy");
             Check.That(
-                original is not { End: null, Turn: not null, IsCancelled: false } || job.End is not null,
-                $"{original.Id} also runs as {id}");
+                original is not { IsUnfinished: true, Turn: not null, State: not JobStatus.Cancelling } || !job.IsUnfinished,
+                $"{original.Position} also runs as {id}");
             return true;
         }
 
@@ -123,7 +125,10 @@ internal sealed partial class QueueModel
             && MessageHeader.ToTexts(message.Headers.ToArray()).TryGetValue(QueueJob.DueHeader, out string? due))
         {
             job.HeaderDueUs = long.Parse(due, CultureInfo.InvariantCulture);
-            job.DelayedUntilUs = _offsets.ContainsKey(id.Partition) ? job.HeaderDueUs : null;
+            if (_offsets.ContainsKey(id.Partition))
+            {
+                ModelQueue.Delay(job, job.HeaderDueUs.Value);
+            }
         }
 
         return job.DelayedUntilUs is not null;
@@ -138,29 +143,29 @@ internal sealed partial class QueueModel
     }
 
     /// <summary>A copy replaces its original if that has failed, and is cancelled if the job continues elsewhere.</summary>
-    private void FollowCopy(LogIndex index, ModelJob original, ModelJob copy)
+    private void FollowCopy(LogIndex index, LoggedJob original, LoggedJob copy)
     {
-        FoundJob found = Find(original.Id);
-        if (found.Id != original.Id && original.End != JobEnd.SentBack)
+        FoundJob found = Find(original.Position);
+        if (found.Id != original.Position && original.Copy is null)
         {
             Check.That(
-                original.End is JobEnd.Dead or JobEnd.Cancelled or JobEnd.Expired && copy.End is null,
-                $"entry {index} replaces {original.Id} ({original.End}) with {copy.Id} ({copy.End})");
+                original is { State: JobStatus.Dead or JobStatus.Cancelled or JobStatus.Expired, IsSkipped: false } && copy.IsUnfinished,
+                $"entry {index} replaces {original} with {copy}");
             _balance.NoteCopy();
-            if (original.End != JobEnd.Dead)
+            if (!original.IsDead)
             {
                 // A reset may have cleared the total that counted the original.
                 _balance.Restart();
             }
 
-            (original.End, original.CancelledUs, original.Copy) = (JobEnd.SentBack, null, copy);
+            (original.CancelledUs, original.Copy, copy.Original) = (null, copy, original);
         }
-        else if (copy is { End: null, Turn: null } && !IsRemoved(copy.Id) && Find(copy.Id).Status == JobStatus.Cancelled)
+        else if (copy is { IsUnfinished: true, Turn: null } && !IsRemoved(copy.Position) && Find(copy.Position).Status == JobStatus.Cancelled)
         {
             Check.That(
                 found.Status is < JobStatus.Done or JobStatus.Dead,
-                $"entry {index} cancels {copy.Id}, although {original.Id} has ended");
-            Finish(index, copy, JobEnd.Cancelled);
+                $"entry {index} cancels {copy.Position}, although {original.Position} has ended");
+            _model.End(copy, JobStatus.Cancelled);
         }
     }
 

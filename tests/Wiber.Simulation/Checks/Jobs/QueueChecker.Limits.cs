@@ -3,12 +3,13 @@ using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Protocol.Api.Groups;
+using Wiber.Simulation.Checks.Models;
 
-namespace Wiber.Simulation.Checks.Models;
+namespace Wiber.Simulation.Checks.Jobs;
 
 // No second has more starts than the rate limit and a tenth, and no job misses its deadline early. No time counts toward a deadline
 // while the queue is at a limit, and no overdue job starts.
-internal sealed partial class QueueModel
+internal sealed partial class QueueChecker
 {
     /// <summary>The limit and the deadline that workers declare. The model does not trust those in the log.</summary>
     public const int StartsPerSecond = 10;
@@ -66,18 +67,18 @@ internal sealed partial class QueueModel
 
     private void NoteRunningLimit(LogIndex index)
     {
-        if (_limit > 0 && _jobs.Count(job => job.Holder is not null) == _limit)
+        if (_model.MaxRunning > 0 && _jobs.Count(job => job.Worker is not null) == _model.MaxRunning)
         {
             _ticksAndLimits.Add((index, "running limit"));
         }
     }
 
     /// <summary>The lease of a job that has failed for good only stores its letter.</summary>
-    private void CheckDeadline(LogIndex index, ModelJob job)
+    private void CheckDeadline(LogIndex index, LoggedJob job)
     {
         long waitedMs = _knownTotalMs - (job.RunnableSince?.TotalMs ?? _knownTotalMs);
         Check.That(
-            job.HasFailedForGood || waitedMs < StartWithinMs, $"entry {index} starts {job.Id} after its deadline, after {waitedMs} ms");
+            job.HasFailedForGood || waitedMs < StartWithinMs, $"entry {index} starts {job.Position} after its deadline, after {waitedMs} ms");
     }
 
     private void RestartDeadlines() => _jobs.ForEach(job => job.RunnableSince = null);
@@ -85,27 +86,27 @@ internal sealed partial class QueueModel
     private void Tick(LogIndex index, long waitedMs)
     {
         _ticksAndLimits.Add((index, null));
-        if (_isPaused || _policy is not { StartWithinMs: > 0 })
+        if (_model.IsPaused || _policy is not { StartWithinMs: > 0 })
         {
             return;
         }
 
         _knownTotalMs = waitedMs > 0 ? _totalMs : _knownTotalMs;
         _totalMs += waitedMs;
-        foreach (ModelJob job in _jobs.Where(job => job.RunnableSince is null && Owns(job) && _balance.IsVisible(job.Id)))
+        foreach (LoggedJob job in _jobs.Where(job => job.RunnableSince is null && Owns(job) && _balance.IsVisible(job.Position)))
         {
-            bool canRun = IsScanned(job.Id)
-                ? FindTracked(job.Id)?.CanRunSince(_nowUs) == true
-                : job is { Key: null, HeaderDueUs: null, DelayedUntilUs: null, WokeUnderDeadline: false };
+            bool canRun = IsScanned(job.Position)
+                ? FindTracked(job.Position)?.CanRunSince(_nowUs) == true
+                : job is { Message.Key: null, HeaderDueUs: null, DelayedUntilUs: null, WokeUnderDeadline: false };
             job.RunnableSince = canRun ? (_nowUs, _totalMs) : null;
         }
     }
 
     private void NoteWaiting()
     {
-        foreach (ModelJob job in _jobs)
+        foreach (LoggedJob job in _jobs)
         {
-            job.WaitingSinceUs = job is { Holder: null, DelayedUntilUs: null } ? job.WaitingSinceUs ?? _nowUs : null;
+            job.WaitingSinceUs = job is { Worker: null, DelayedUntilUs: null } ? job.WaitingSinceUs ?? _nowUs : null;
         }
     }
 
@@ -117,24 +118,24 @@ internal sealed partial class QueueModel
             Tick(index, waitedMs);
         }
 
-        foreach (ModelJob job in FindJobs(command.Overdue).Where(job => job is { End: null, HasFailedForGood: false }))
+        foreach (LoggedJob job in FindJobs(command.Overdue).Where(job => job is { IsUnfinished: true, HasFailedForGood: false }))
         {
-            if (FindTracked(job.Id) is { HasFailedForGood: true })
+            if (FindTracked(job.Position) is { HasFailedForGood: true })
             {
-                long waitedUs = _nowUs - Math.Max(job.WaitingSinceUs ?? _nowUs, job.DueUs);
-                Check.That(!_isPaused && waitedUs >= WaitUsMin, $"entry {index} ends {job.Id} before its deadline, after {waitedUs} us");
+                long waitedUs = _nowUs - Math.Max(job.WaitingSinceUs ?? _nowUs, job.State == JobStatus.Postponed ? job.Due.EarliestUs : 0);
+                Check.That(!_model.IsPaused && waitedUs >= WaitUsMin, $"entry {index} ends {job.Position} before its deadline, after {waitedUs} us");
                 job.HasFailedForGood = true;
-                _withResult.Add(job.Id);
+                _withResult.Add(job.Position);
                 OverdueCount++;
             }
         }
 
         foreach ((JobId id, JobId? letter) in command.Dead)
         {
-            if (_all[id] is { End: null } job && Find(id).Status == JobStatus.Dead)
+            if (_all[id] is { IsUnfinished: true } job && Find(id).Status == JobStatus.Dead)
             {
-                Check.That(job is { HasFailedForGood: true, Holder: null }, $"entry {index} ends {id}, which is not overdue");
-                Bury(index, job, letter);
+                Check.That(job is { HasFailedForGood: true, Worker: null }, $"entry {index} ends {id}, which is not overdue");
+                Bury(job, letter);
             }
         }
 

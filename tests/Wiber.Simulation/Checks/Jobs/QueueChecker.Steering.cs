@@ -3,17 +3,18 @@ using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Protocol.Api.Groups;
+using Wiber.Simulation.Checks.Models;
 
-namespace Wiber.Simulation.Checks.Models;
+namespace Wiber.Simulation.Checks.Jobs;
 
 // Cancellations, retries, resets and the leader's upkeep.
-internal sealed partial class QueueModel
+internal sealed partial class QueueChecker
 {
     /// <summary>The metadata of the offsets of a reset that is meant to skip jobs, so that the model need not trust the log.</summary>
     public const string SkipMark = "skip";
 
     /// <summary>The jobs that were cancelled when they were dead, while they have their letters.</summary>
-    private readonly List<ModelJob> _cancelledDead = [];
+    private readonly List<LoggedJob> _cancelledDead = [];
 
     /// <summary>The latest timestamp that an upkeep has declared older than the retention.</summary>
     private long _expiredUs;
@@ -26,38 +27,30 @@ internal sealed partial class QueueModel
     /// <summary>The letters that retention may remove, because their jobs were cancelled long enough ago.</summary>
     public JobId[] ListExpiredLetters()
     {
-        _cancelledDead.RemoveAll(job => job is not { End: JobEnd.Cancelled, Letter: { } letter } || IsRemoved(letter));
+        _cancelledDead.RemoveAll(job => job is not { State: JobStatus.Cancelled, Copy: null, Letter: { } letter } || IsRemoved(letter));
         return [.. _cancelledDead.Where(job => job.CancelledUs <= _expiredUs && Owns(job)).Select(job => job.Letter!.Value).Distinct()];
     }
 
     private GroupStatus Steer(LogIndex index, SteerJobs command)
     {
-        foreach (ModelJob job in FindJobs(command.Cancelled))
+        foreach (LoggedJob job in FindJobs(command.Cancelled))
         {
             job.WasSelected = true;
-            _cancelledDead.AddRange(job.End == JobEnd.Dead ? [job] : []);
-            if (job is { End: JobEnd.Dead } or { End: null, Holder: null })
+            if (job is { Copy: null, IsOpen: true })
             {
-                Finish(index, job, JobEnd.Cancelled);
-                job.CancelledUs = _nowUs;
-            }
-            else if (job.End is null)
-            {
-                job.Cancel();
+                _cancelledDead.AddRange(job.IsDead ? [job] : []);
+                job.CancelledUs = job.Worker is null ? _nowUs : job.CancelledUs;
+                _model.Cancel(job, command.By ?? "");
             }
         }
 
-        foreach (ModelJob job in FindJobs(command.Retried).Where(job => job.DelayedUntilUs != ModelJob.HeldUs))
+        foreach (LoggedJob job in FindJobs(command.Retried).Where(job => job.Copy is null && (Owns(job) || !job.IsDead)))
         {
-            bool isRevived = job.End == JobEnd.Dead && !IsRemoved(job.Id) && Owns(job);
+            bool wasDelayed = job is { IsDelayed: true, IsHeld: false };
+            job.Removal = job.IsDead && IsRemoved(job.Position) ? Removal.Trimmed : null;
+            bool isRevived = FollowRestart(index, job, () => _model.Retry(job, command.By ?? ""));
             RevivedCount += isRevived ? 1 : 0;
-            if (isRevived)
-            {
-                RunAgain(index, job);
-            }
-
-            job.IsRequeued |= isRevived || job is { End: null, DelayedUntilUs: not null } && IsScanned(job.Id);
-            (job.DueUs, job.DelayedUntilUs) = (0, null);
+            job.IsRequeued |= isRevived || (wasDelayed && IsScanned(job.Position));
         }
 
         FollowCopies(index, command.SentBack);
@@ -68,11 +61,11 @@ internal sealed partial class QueueModel
     private GroupStatus Maintain(MaintainQueue command)
     {
         _expiredUs = Math.Max(_expiredUs, command.ExpiredUs);
-        foreach (ModelJob job in _jobs.Where(job => job.DelayedUntilUs <= command.CalendarUs && Find(job.Id).Status == JobStatus.Waiting))
+        foreach (LoggedJob job in _jobs.Where(job => job.DelayedUntilUs <= command.CalendarUs && Find(job.Position).Status == JobStatus.Waiting))
         {
             LatestWokenDueUs = Math.Max(LatestWokenDueUs, job.DelayedUntilUs!.Value);
-            (job.DelayedUntilUs, job.IsRequeued) = (null, IsScanned(job.Id));
-            job.WokeUnderDeadline = _policy is { StartWithinMs: > 0 };
+            job.IsRequeued = IsScanned(job.Position);
+            _model.Wake(job);
         }
 
         return GroupStatus.Steered;
@@ -81,7 +74,7 @@ internal sealed partial class QueueModel
     /// <summary>One entry may do only a part of a reset. A job that it drops without the right to do so is found as lost.</summary>
     private GroupStatus Reset(LogIndex index, ResetOffsets command)
     {
-        if (_members.Count > 0 || command.Offsets.Any(each => topics.Find(each.Partition.Topic) is null))
+        if (_members.Count > 0 || command.Offsets.Any(each => _topics.Find(each.Partition.Topic) is null))
         {
             return _members.Count > 0 ? GroupStatus.GroupActive : GroupStatus.UnknownPartition;
         }
@@ -97,17 +90,18 @@ internal sealed partial class QueueModel
             Check.That(
                 after >= Math.Min(before, reset.Offset),
                 $"entry {index} rewinds {reset.Partition} to {after}, not to {reset.Offset}");
-            foreach (ModelJob job in _all.Values.Where(job => job.Id.Partition == reset.Partition && job.DelayedUntilUs is null))
+            foreach (LoggedJob job in _all.Values.Where(job => job.Position.Partition == reset.Partition && job.DelayedUntilUs is null))
             {
-                if (skips && job.End is null && job.Id.Offset < reset.Offset && Find(job.Id).Status == JobStatus.Cancelled)
+                long offset = job.Position.Offset;
+                if (skips && job.IsUnfinished && offset < reset.Offset && Find(job.Position).Status == JobStatus.Cancelled)
                 {
-                    Finish(index, job, JobEnd.Skipped);
+                    _model.Skip(job, wasRead: offset < before, command.By ?? "");
                 }
-                else if (job.Id.Offset >= after && job.Id.Offset < before
-                    && job.End is not (JobEnd.Cancelled or JobEnd.SentBack)
-                    && !IsRemoved(job.Id))
+                else if (offset >= after && offset < before && job.Copy is null && !IsRemoved(job.Position))
                 {
-                    RunAgain(index, job);
+                    FollowRestart(index, job, () => _model.Rewind(job));
+                    _withResult.ExceptWith(job.IsUnfinished ? [job.Position] : []);
+                    job.WaitingSinceUs = null;
                 }
             }
         }
@@ -115,26 +109,33 @@ internal sealed partial class QueueModel
         return GroupStatus.Reset;
     }
 
-    private bool Owns(ModelJob job) => _policy is not null && _policy.Topic == topics.Find(job.Id.Partition.Topic)?.Name;
+    private bool Owns(ModelJob job) => _policy is not null && _policy.Topic == _topics.Find(job.Position.Partition.Topic)?.Name;
 
-    /// <summary>In a declared queue, the same entry removes the letter of a dead job.</summary>
-    private void RunAgain(LogIndex index, ModelJob job)
+    /// <summary>
+    /// Applies a rule that can make an ended job run again, and returns whether it did. In a declared queue, the same entry removes the
+    /// letter of a dead job.
+    /// </summary>
+    private bool FollowRestart(LogIndex index, LoggedJob job, Action rule)
     {
-        if (job is { End: JobEnd.Dead, Letter: { } letter } && !IsRemoved(letter) && Owns(job))
+        (bool hadEnded, JobId? letter) = (!job.IsUnfinished, job.IsDead ? job.Letter : null);
+        rule();
+        if (!hadEnded || !job.IsUnfinished)
         {
-            PartitionOf(letter).Delete(index, letter.Offset);
+            return false;
         }
 
-        if (job.End is not null)
+        if (letter is { } stored && !IsRemoved(stored) && Owns(job))
         {
-            _jobs.Insert(_jobs.FindLastIndex(other => other.Order < job.Order) + 1, job);
+            PartitionOf(stored).Delete(index, stored.Offset);
         }
 
-        job.Restart();
-        _finishedAt.Remove(job.Id);
-        _withResult.Remove(job.Id);
+        _jobs.Insert(_jobs.FindLastIndex(other => other.Order < job.Order) + 1, job);
+        (job.WaitingSinceUs, job.RunnableSince) = (null, null);
+        _finishedAt.Remove(job.Position);
+        _withResult.Remove(job.Position);
+        return true;
     }
 
-    private IEnumerable<ModelJob> FindJobs(IEnumerable<JobId> ids) =>
+    private IEnumerable<LoggedJob> FindJobs(IEnumerable<JobId> ids) =>
         ids.Where(id => _offsets.ContainsKey(id.Partition)).Select(id => _all[id]);
 }

@@ -6,15 +6,16 @@ using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Protocol.Api.Groups;
+using Wiber.Simulation.Checks.Models;
 
-namespace Wiber.Simulation.Checks.Models;
+namespace Wiber.Simulation.Checks.Jobs;
 
 /// <summary>
-/// Checks the jobs of the queue after each entry: a job has one holder, the jobs of a key are leased in order, attempts are counted
-/// once, no finished or cancelled job returns, no postponed or delayed job runs early, the limit holds, and no unfinished or dead job
-/// is lost. It does not predict which available jobs a lease takes.
+/// Applies the entries of a simulated cluster to the <see cref="ModelQueue"/>, and compares the broker with it after each: a job has
+/// one worker, attempts are counted once, no finished job returns, no delayed job runs early, and no unfinished or dead job is lost.
+/// It learns from the broker which jobs an entry has scanned, woken or leased.
 /// </summary>
-internal sealed partial class QueueModel(ModelTopics topics)
+internal sealed partial class QueueChecker
 {
     public const string Name = "queue";
 
@@ -24,31 +25,39 @@ internal sealed partial class QueueModel(ModelTopics topics)
     /// <summary>Every requested limit is a multiple of this, so that the model need not trust the log.</summary>
     public const int LimitStep = 5;
 
+    private readonly ModelTopics _topics;
+    private readonly ModelQueue _model;
     private readonly Dictionary<string, LogIndex> _members = new(StringComparer.Ordinal);
 
     /// <summary>The members whose session has ended, and that still hold jobs.</summary>
     private readonly HashSet<string> _leaving = new(StringComparer.Ordinal);
 
-    private readonly Dictionary<JobId, ModelJob> _all = [];
+    private readonly Dictionary<JobId, LoggedJob> _all = [];
 
     /// <summary>The unfinished jobs, in log order.</summary>
-    private readonly List<ModelJob> _jobs = [];
-    private readonly List<ModelJob> _dead = [];
+    private readonly List<LoggedJob> _jobs = [];
+    private readonly List<LoggedJob> _dead = [];
     private readonly HashSet<JobId> _withResult = [];
     private readonly Dictionary<string, int?> _attemptsMax = new(StringComparer.Ordinal);
     private readonly Dictionary<JobId, LogIndex> _finishedAt = [];
-    private readonly List<ModelJob> _justFinished = [];
+    private readonly List<LoggedJob> _justFinished = [];
     private readonly Dictionary<LogIndex, (JobId Id, LogIndex Lease)[]> _heldAfter = [];
-    private readonly QueueBalance _balance = new(topics);
+    private readonly QueueBalance _balance;
     private IReadOnlyDictionary<TopicPartition, CommittedOffset> _offsets = new Dictionary<TopicPartition, CommittedOffset>();
     private ExchangeJobs? _exchange;
     private JobScan? _scan;
     private StoredPolicy? _policy;
     private long _nowUs;
-    private long _lastTurn;
-    private int _limit;
+    private LogIndex _index;
     private bool _exists;
-    private bool _isPaused;
+
+    public QueueChecker(ModelTopics topics)
+    {
+        (_topics, _balance) = (topics, new QueueBalance(topics));
+
+        // The order in which the jobs of one entry join their lines is the broker's choice, so the model leaves that to CheckJobs.
+        _model = new ModelQueue(() => _nowUs, isRead: _ => false) { Ended = job => NoteEnd((LoggedJob)job) };
+    }
 
     /// <summary>The groups of the first node that applies the entry, as they are after it.</summary>
     public ConsumerGroups Groups { get; set; } = new();
@@ -67,12 +76,12 @@ internal sealed partial class QueueModel(ModelTopics topics)
 
     public bool Owns(ModelTopic? topic) => topic is not null && topic.Name == _policy?.Topic;
 
-    public JobId[] ListUnfinished() => [.. _jobs.Select(job => job.Id).Where(_balance.IsVisible)];
+    public JobId[] ListUnfinished() => [.. _jobs.Select(job => job.Position).Where(_balance.IsVisible)];
 
-    public JobId[] ListDead() => [.. _dead.Select(job => job.Id)];
+    public JobId[] ListDead() => [.. _dead.Select(job => job.Position)];
 
     public void CheckCancelled(IReadOnlyList<JobId> ids) => Check.That(
-        !_jobs.Exists(job => ids.Contains(job.Id) && !job.WasSelected), $"a job of {string.Join(", ", ids)} can run after its cancellation");
+        !_jobs.Exists(job => ids.Contains(job.Position) && !job.WasSelected), $"a job of {string.Join(", ", ids)} can run after its cancellation");
 
     /// <summary>Whether a job was acknowledged by an entry or an earlier one.</summary>
     public bool IsFinishedAt(JobId id, LogIndex index) => _finishedAt.TryGetValue(id, out LogIndex at) && at <= index;
@@ -89,7 +98,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
 
     public Expectation Apply(LogEntry entry, GroupCommand command)
     {
-        LogIndex index = entry.Index;
+        LogIndex index = _index = entry.Index;
         _nowUs = entry.Header.TimestampUs;
         GroupStatus status = command switch
         {
@@ -97,7 +106,7 @@ internal sealed partial class QueueModel(ModelTopics topics)
             LeaveGroup leave => FindRefusal(leave.Member, leave.JoinedAt, mayBeLeaving: true)
                 ?? Leave(leave.Member, leave.Reason == LeaveReason.Expired),
             PauseGroup pause => _exists ? Pause(pause.IsPaused) : GroupStatus.UnknownGroup,
-            ExchangeJobs exchange => FindRefusal(exchange.Member, exchange.JoinedAt) ?? Exchange(index, exchange),
+            ExchangeJobs exchange => FindRefusal(exchange.Member, exchange.JoinedAt) ?? Exchange(exchange),
             SteerJobs steer => _exists ? Steer(index, steer) : GroupStatus.UnknownGroup,
             MaintainQueue maintain => _exists ? Maintain(maintain) : GroupStatus.UnknownGroup,
             EnforceDeadline enforce => _exists ? Enforce(index, enforce) : GroupStatus.UnknownGroup,
@@ -112,17 +121,22 @@ internal sealed partial class QueueModel(ModelTopics topics)
     /// <summary>Compares the queue with the model, and learns the new leases.</summary>
     public void Follow(LogIndex index)
     {
+        _index = index;
         IReadOnlyDictionary<TopicPartition, CommittedOffset>? offsets = Groups.FindOffsets(Name);
         _exists = offsets is not null;
-        if (_policy is not null && topics.Find(_policy.Topic) is null)
+        if (_policy is not null && _topics.Find(_policy.Topic) is null)
         {
-            _policy = null;
+            SetPolicy(null);
             Array.ForEach(_members.Keys.ToArray(), member => Leave(member, hasCrashed: false, isWhole: true));
         }
 
         Check.That(Groups.Jobs.FindPolicy(Name) == _policy, $"the queue does not have its declared policy after entry {index}");
-        _jobs.RemoveAll(job => topics.Find(job.Id.Partition.Topic) is null);
-        _jobs.FindAll(job => job is { IsCancelled: true, Holder: null }).ForEach(job => Finish(index, job, JobEnd.Cancelled));
+        foreach (LoggedJob job in _jobs.FindAll(job => _topics.Find(job.Position.Partition.Topic) is null))
+        {
+            _jobs.Remove(job);
+            _model.Jobs.Remove(job.Position);
+        }
+
         if (_scan is { } scan && scan.Ranges.Any(range => HasAdvanced(new TopicPartition(scan.Topic, range.Partition))))
         {
             FollowCopies(index, scan.SentBack);
@@ -139,10 +153,10 @@ internal sealed partial class QueueModel(ModelTopics topics)
         }
 
         // A job in memory whose message is gone is not counted until the upkeep or a lease ends it.
-        _balance.Follow(index, queue, !_jobs.Exists(job => job.Holder is null && job.Id.Offset < PartitionOf(job.Id).FirstOffset));
+        _balance.Follow(index, queue, !_jobs.Exists(job => job.Worker is null && job.Position.Offset < PartitionOf(job.Position).FirstOffset));
         if (_exchange is { } exchange)
         {
-            _heldAfter[index] = [.. _jobs.Where(job => job.Holder == exchange.Member).Select(job => (job.Id, job.Lease))];
+            _heldAfter[index] = [.. _jobs.Where(job => job.Worker == exchange.Member).Select(job => (job.Position, job.Lease))];
         }
 
         NoteWaiting();
@@ -165,13 +179,13 @@ internal sealed partial class QueueModel(ModelTopics topics)
     /// <summary>Only in an undeclared queue does a dead job end by itself, after its letter was removed.</summary>
     private void CheckDead(LogIndex index, long count)
     {
-        _dead.RemoveAll(job => job.End != JobEnd.Dead || topics.Find(job.Id.Partition.Topic) is null);
-        foreach (ModelJob job in _dead.FindAll(job => Find(job.Id) is not { Status: JobStatus.Dead } found || found.Id != job.Id))
+        _dead.RemoveAll(job => !job.IsDead || _topics.Find(job.Position.Partition.Topic) is null);
+        foreach (LoggedJob job in _dead.FindAll(job => Find(job.Position) is not { Status: JobStatus.Dead } found || found.Id != job.Position))
         {
             Check.That(
                 _policy is null && job.Letter is { } letter && IsRemoved(letter),
-                $"the dead job {job.Id} is lost after entry {index}");
-            job.End = Find(job.Id).Status == JobStatus.Cancelled ? JobEnd.Cancelled : JobEnd.Expired;
+                $"the dead job {job.Position} is lost after entry {index}");
+            _model.End(job, Find(job.Position).Status == JobStatus.Cancelled ? JobStatus.Cancelled : JobStatus.Expired);
             _dead.Remove(job);
         }
 
@@ -180,124 +194,102 @@ internal sealed partial class QueueModel(ModelTopics topics)
 
     private void CheckJobs(LogIndex index)
     {
-        foreach (ModelJob job in _justFinished)
+        foreach (LoggedJob job in _justFinished)
         {
-            Check.That(FindTracked(job.Id) is null, $"{job.Id} is still in the queue after its end in entry {index}");
+            Check.That(FindTracked(job.Position) is null, $"{job.Position} is still in the queue after its end in entry {index}");
         }
 
-        var tracked = new List<(ModelJob Job, JobState State)>();
-        foreach (ModelJob job in _jobs.ToArray())
+        var tracked = new List<(LoggedJob Job, JobState State)>();
+        foreach (LoggedJob job in _jobs.ToArray())
         {
-            bool isKnown = IsScanned(job.Id) || job.DelayedUntilUs is not null;
-            if (isKnown && FindTracked(job.Id) is { } state)
+            bool isKnown = IsScanned(job.Position) || job.DelayedUntilUs is not null;
+            if (isKnown && FindTracked(job.Position) is { } state)
             {
-                Check.That(_offsets[job.Id.Partition].Offset <= job.Id.Offset, $"entry {index} commits past the unfinished {job.Id}");
+                Check.That(_offsets[job.Position.Partition].Offset <= job.Position.Offset, $"entry {index} commits past the unfinished {job.Position}");
                 if (job is { Turn: null, IsRequeued: false, WokeUnderDeadline: false }
                     && job.HeaderDueUs > _nowUs && state.Details.ChangedUs == 0)
                 {
-                    job.DelayedUntilUs = job.HeaderDueUs;
+                    ModelQueue.Delay(job, job.HeaderDueUs.Value);
                 }
 
-                CheckJob(index, job, state);
                 tracked.Add((job, state));
             }
-            else if (IsRemoved(job.Id) && job.Holder is null)
+            else if (IsRemoved(job.Position) && job.Worker is null)
             {
-                job.End = JobEnd.Expired;
                 _jobs.Remove(job);
+                _model.End(job, JobStatus.Expired);
             }
             else
             {
-                Check.That(!isKnown, $"{job.Id} is lost after entry {index}: it is neither finished nor tracked");
+                Check.That(!isKnown, $"{job.Position} is lost after entry {index}: it is neither finished nor tracked");
             }
         }
 
-        foreach ((ModelJob job, _) in tracked.Where(each => each.Job is { Turn: null, DelayedUntilUs: null })
+        foreach ((LoggedJob job, _) in tracked.Where(each => each.Job is { Turn: null, DelayedUntilUs: null })
             .OrderBy(each => each.Job.IsRequeued ? each.State.Sequence : each.Job.Order).ToArray())
         {
-            JoinLine(index, job);
+            _model.JoinLine(job, isScanned: !job.IsRequeued);
+            job.IsRequeued = false;
         }
 
-        CheckKeys(index);
+        tracked.ForEach(each => CheckJob(index, each.Job, each.State));
     }
 
-    /// <summary>A scan follows the order of the log, across partitions.</summary>
-    private void JoinLine(LogIndex index, ModelJob job)
+    private void NoteEnd(LoggedJob job)
     {
-        ModelJob? earlier = job.IsRequeued || job.Key is null ? null : _jobs.Find(other =>
-            other is { Turn: null, DelayedUntilUs: null } && other.Order < job.Order
-            && other.Key == job.Key && other.Id.Partition.Topic == job.Id.Partition.Topic);
-        Check.That(earlier is null, $"entry {index} scans {job.Id}, but not the earlier {earlier?.Id} of its key");
-        (job.Turn, job.IsRequeued) = (++_lastTurn, false);
-    }
-
-    private void CheckKeys(LogIndex index)
-    {
-        var first = new Dictionary<(int Topic, string Key), JobId>();
-        foreach (ModelJob job in _jobs.Where(job => job is { Key: not null, Turn: not null }).OrderBy(job => job.Turn))
+        if (_jobs.Remove(job))
         {
-            (int, string) key = (job.Id.Partition.Topic, job.Key!);
-            if (!first.TryAdd(key, job.Id))
-            {
-                Check.That(job.Holder is null, $"{job.Id} is leased after entry {index}, but {first[key]} of its key is unfinished");
-            }
+            _finishedAt[job.Position] = _index;
+            _justFinished.Add(job);
         }
     }
 
-    private void Finish(LogIndex index, ModelJob job, JobEnd end)
-    {
-        (job.End, job.DelayedUntilUs, _finishedAt[job.Id]) = (end, null, index);
-        _jobs.Remove(job);
-        _justFinished.Add(job);
-    }
-
-    private void CheckJob(LogIndex index, ModelJob job, JobState state)
+    private void CheckJob(LogIndex index, LoggedJob job, JobState state)
     {
         Check.That(
             job.DelayedUntilUs == (state.IsHeld ? ModelJob.HeldUs : state.Phase == JobPhase.Delayed ? state.TimeUs : null),
-            $"{job.Id} is {state.Phase} after entry {index}, but its delay is '{job.DelayedUntilUs}'");
-        if (job.Holder is null && state.Holder is not null)
+            $"{job.Position} is {state.Phase} after entry {index}, but its delay is '{job.DelayedUntilUs}'");
+        if (job.Worker is null && state.Holder is not null)
         {
-            Check.That(
-                state.Holder == _exchange?.Member && state.Lease == index && !_isPaused,
-                $"entry {index} must not lease {job.Id} to {state.Holder}");
-            CheckAwaited(index, job);
+            Check.That(state.Holder == _exchange?.Member && state.Lease == index, $"entry {index} must not lease {job.Position} to {state.Holder}");
             CheckRate(index);
             CheckDeadline(index, job);
-            Check.That(_nowUs >= job.DueUs, $"entry {index} leases {job.Id} although it is postponed");
-            Check.That(
-                _limit == 0 || _jobs.Count(other => other.Holder is not null) < _limit, $"entry {index} exceeds the limit of {_limit} jobs");
-            (job.Holder, job.Lease, job.IsAlone) = (state.Holder, index, state.Phase == JobPhase.Alone);
+            _model.Lease(job, state.Holder);
+            (job.Lease, job.IsAlone) = (index, state.Phase == JobPhase.Alone);
             NoteRunningLimit(index);
         }
 
         job.RunnableSince = job.RunnableSince is { } since && state.CanRunSince(since.TimeUs) ? since : null;
         Check.That(
-            (job.Holder, job.Lease) == (state.Holder, state.Lease),
-            $"{job.Id} is leased to {state.Holder} after entry {index}, but {job.Holder} holds it");
+            (job.Worker, job.Lease) == (state.Holder, state.Lease),
+            $"{job.Position} is leased to {state.Holder} after entry {index}, but {job.Worker} holds it");
         Check.That(
-            job.Attempts == state.Attempts, $"{job.Id} has {state.Attempts} attempts after entry {index}, not {job.Attempts}");
+            job.Attempts == state.Attempts, $"{job.Position} has {state.Attempts} attempts after entry {index}, not {job.Attempts}");
         Check.That(
-            !job.IsAlone || _jobs.Count(other => other.Holder == job.Holder && (state.IsSuspect || other.IsAlone)) == 1,
-            $"the suspect {job.Id} is not alone in entry {index}");
+            !job.IsAlone || _jobs.Count(other => other.Worker == job.Worker && (state.IsSuspect || other.IsAlone)) == 1,
+            $"the suspect {job.Position} is not alone in entry {index}");
     }
 
-    private ModelPartition PartitionOf(JobId id) => topics.Find(id.Partition.Topic)!.Partitions[id.Partition.Partition];
+    private ModelPartition PartitionOf(JobId id) => _topics.Find(id.Partition.Topic)!.Partitions[id.Partition.Partition];
 
     private bool IsRemoved(JobId id) =>
-        topics.Find(id.Partition.Topic) is null || id.Offset < PartitionOf(id).FirstOffset || PartitionOf(id).IsHole(id.Offset);
+        _topics.Find(id.Partition.Topic) is null || id.Offset < PartitionOf(id).FirstOffset || PartitionOf(id).IsHole(id.Offset);
 
     private GroupStatus Declare(StoredPolicy policy)
     {
         _startsUs.Clear();
         RestartDeadlines();
-        _policy = topics.Find(policy.Topic) is null ? null : policy;
+        SetPolicy(_topics.Find(policy.Topic) is null ? null : policy);
         return _policy is null ? GroupStatus.UnknownPartition : GroupStatus.Steered;
     }
 
+    /// <summary>Each failure names its own limit of attempts, and <see cref="CheckRate"/> checks the rate.</summary>
+    private void SetPolicy(StoredPolicy? policy) =>
+        (_policy, _model.Policy) = (policy, new ModelPolicy(IsDeclared: policy is not null) { StartWithinMs = policy is { StartWithinMs: > 0 } ? StartWithinMs : 0 });
+
     private GroupStatus Limit(int maxRunning)
     {
-        _limit = maxRunning / LimitStep * LimitStep;
+        _model.MaxRunning = maxRunning / LimitStep * LimitStep;
         return GroupStatus.Steered;
     }
 
@@ -322,16 +314,11 @@ internal sealed partial class QueueModel(ModelTopics topics)
     /// <summary>An entry returns the oldest leases, until it has used its budget.</summary>
     private GroupStatus Leave(string member, bool hasCrashed, bool isWhole = false)
     {
-        ModelJob[] held = [.. _jobs.Where(job => job.Holder == member).OrderBy(job => job.Lease)];
-        bool isAttributable = !_leaving.Remove(member) && held.Length == 1;
+        LoggedJob[] held = [.. _jobs.Where(job => job.Worker == member).OrderBy(job => job.Lease)];
+        bool wasLeaving = _leaving.Remove(member);
         LogIndex? last = held.Take(isWhole || !HasBoundedReturns ? held.Length : Groups.Bounds.RowsPerEntry).LastOrDefault()?.Lease;
-        ModelJob[] returned = [.. held.Where(job => job.Lease <= last)];
-        foreach (ModelJob job in returned)
-        {
-            job.Release(isAttempt: hasCrashed && job.IsStarted && isAttributable);
-        }
-
-        if (returned.Length < held.Length)
+        _model.Leave(member, hasCrashed && !wasLeaving, isReturned: job => job.Lease <= last);
+        if (Array.Exists(held, job => job.Worker is not null))
         {
             _leaving.Add(member);
             return GroupStatus.Incomplete;
@@ -343,70 +330,74 @@ internal sealed partial class QueueModel(ModelTopics topics)
 
     private GroupStatus Pause(bool isPaused)
     {
-        _isPaused = isPaused;
+        _model.IsPaused = isPaused;
         return GroupStatus.PauseSet;
     }
 
-    private GroupStatus Exchange(LogIndex index, ExchangeJobs command)
+    private GroupStatus Exchange(ExchangeJobs command)
     {
         (_exchange, _scan) = (command, command.Scan);
-        Dictionary<JobId, ModelJob> held =
-            _jobs.Where(job => job.Holder == command.Member && job.Lease <= command.After).ToDictionary(job => job.Id);
+        Dictionary<JobId, LoggedJob> held =
+            _jobs.Where(job => job.Worker == command.Member && job.Lease <= command.After).ToDictionary(job => job.Position);
         foreach (JobResult result in command.Results.Where(result => held.ContainsKey(result.First)))
         {
-            ModelJob job = held[result.First];
+            LoggedJob job = held[result.First];
             switch (result.Kind)
             {
                 case JobResultKind.Started:
                     job.IsStarted = job.IsAlone;
                     break;
-                case JobResultKind.Released or JobResultKind.Postponed or JobResultKind.LetterRejected:
-                    job.DueUs = result.Kind == JobResultKind.Postponed ? _nowUs + (PostponeMs * 1_000L) : 0;
-                    job.Release(isAttempt: false);
+                case JobResultKind.Released:
+                    _model.Release(job);
+                    break;
+                case JobResultKind.Postponed:
+                    _model.Postpone(job, PostponeMs);
+                    break;
+                case JobResultKind.LetterRejected:
+                    _model.RejectLetter(job, delayMs: 0);
                     break;
                 default:
-                    End(index, job, result, command.Member);
+                    End(job, result, command.Member);
                     break;
             }
         }
 
-        foreach (FailedAttempt failure in command.Failures)
+        foreach (FailedAttempt failure in command.Failures.Where(failure => held.ContainsKey(failure.Job)))
         {
-            held.GetValueOrDefault(failure.Job)?.Fail((command.UsesPolicy ? _policy?.Attempts : null) ?? failure.AttemptsMax);
+            _model.Fail(held[failure.Job], (command.UsesPolicy ? _policy?.Attempts : null) ?? failure.AttemptsMax);
         }
 
         return GroupStatus.Exchanged;
     }
 
-    private void Bury(LogIndex index, ModelJob job, JobId? letter)
+    private void Bury(LoggedJob job, JobId? letter)
     {
-        Finish(index, job, JobEnd.Dead);
-        job.Letter = letter;
+        _model.Bury(job, letter);
         _dead.Add(job);
-        Letters.Enqueue(job.Id);
-        if (_policy is not null && job.Record is { } record)
+        Letters.Enqueue(job.Position);
+        if (_policy is not null && job.RecordPosition is { } record)
         {
             _byKeptRecord[record] = job;
         }
     }
 
-    private void End(LogIndex index, ModelJob job, JobResult result, string member)
+    private void End(LoggedJob job, JobResult result, string member)
     {
-        Check.That(_withResult.Contains(job.Id) || IsRemoved(job.Id), $"{job.Id} is finished, but has no result");
+        Check.That(_withResult.Contains(job.Position) || IsRemoved(job.Position), $"{job.Position} is finished, but has no result");
         switch (result.Kind)
         {
             case JobResultKind.Acknowledged:
                 _balance.NoteDone();
-                Finish(index, job, JobEnd.Done);
+                _model.Acknowledge(job);
                 break;
             case JobResultKind.DeadLettered:
                 Check.That(
                     job.HasFailedForGood || job.Attempts >= _attemptsMax[member],
-                    $"{job.Id} is dead-lettered after {job.Attempts} attempts");
-                Bury(index, job, result.Letter);
+                    $"{job.Position} is dead-lettered after {job.Attempts} attempts");
+                Bury(job, result.Letter);
                 break;
             default:
-                Finish(index, job, JobEnd.Expired);
+                _model.End(job, JobStatus.Expired);
                 break;
         }
     }

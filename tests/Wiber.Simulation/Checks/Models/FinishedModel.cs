@@ -5,6 +5,7 @@ using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Simulation.Checks.Jobs;
 
 namespace Wiber.Simulation.Checks.Models;
 
@@ -12,13 +13,13 @@ namespace Wiber.Simulation.Checks.Models;
 /// Determines how far a topic that deletes finished messages must be trimmed. Jobs keep single messages and records from such trims,
 /// so there it follows what the broker removes, and checks that no job needs it.
 /// </summary>
-internal sealed class FinishedModel(ModelTopics topics, QueueModel queue)
+internal sealed class FinishedModel(ModelTopics topics, QueueChecker queue)
 {
     private readonly List<(ModelTopic Topic, int Partition)> _thinned = [];
 
     /// <summary>
     /// The first node that applies the entry. A trim does not change its groups, and <see cref="GroupModel"/> and
-    /// <see cref="QueueModel"/> check that no offset is past an unfinished message.
+    /// <see cref="QueueChecker"/> check that no offset is past an unfinished message.
     /// </summary>
     public MessageBroker Broker { get; set; } = null!;
 
@@ -103,7 +104,7 @@ internal sealed class FinishedModel(ModelTopics topics, QueueModel queue)
             .Select(name => Broker.Groups.DescribeGroup(name)!)
             .Where(group => group.Partitions.Any(each => each.Partition.Topic == id.Topic)
                 || (group.Kind != GroupKind.Kafka && group.Members.Any(each => each.Member.Topics.Contains(topic.Name))))
-            .Select(group => group.Name == QueueModel.Name && !countsQueue
+            .Select(group => group.Name == QueueChecker.Name && !countsQueue
                 ? long.MaxValue
                 : group.Partitions.FirstOrDefault(each => each.Partition == id)?.Committed?.Offset ?? 0)
             .DefaultIfEmpty()

@@ -4,6 +4,7 @@ using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
+using Wiber.Simulation.Checks.Jobs;
 
 namespace Wiber.Simulation.Checks.Models;
 
@@ -75,7 +76,7 @@ internal sealed class GroupModel(ModelTopics topics)
     /// <summary>The first node to apply an entry shows what it made of it.</summary>
     public void Follow(LogIndex index, ConsumerGroups groups)
     {
-        string[] names = [.. groups.ListGroups().Select(group => group.Name).Where(name => name != QueueModel.Name)];
+        string[] names = [.. groups.ListGroups().Select(group => group.Name).Where(name => name != QueueChecker.Name)];
         Check.That(
             names.SequenceEqual(_groups.Keys),
             $"after entry {index} there are groups {string.Join(", ", names)}, and not {string.Join(", ", _groups.Keys)}");

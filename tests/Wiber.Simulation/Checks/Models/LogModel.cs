@@ -4,6 +4,7 @@ using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
+using Wiber.Simulation.Checks.Jobs;
 
 namespace Wiber.Simulation.Checks.Models;
 
@@ -29,7 +30,7 @@ internal sealed class LogModel
         _transactions = new TransactionModel(Topics, _groups);
         _owners = new OwnerModel(Topics, _transactions);
         Schedule = new ScheduleModel(Topics);
-        Queue = new QueueModel(Topics);
+        Queue = new QueueChecker(Topics);
         Messages = new MessageModel(Topics, _transactions, Schedule, Queue);
         Finished = new FinishedModel(Topics, Queue);
     }
@@ -42,7 +43,7 @@ internal sealed class LogModel
 
     public ScheduleModel Schedule { get; }
 
-    public QueueModel Queue { get; }
+    public QueueChecker Queue { get; }
 
     public FinishedModel Finished { get; }
 
@@ -190,7 +191,7 @@ internal sealed class LogModel
         DeleteTopic delete => NoteDeletion(entry, delete.Name, ChangeTopics(_topics.Apply(index, delete))),
         DeleteMessage delete => _topics.Apply(index, delete),
         DeclareQueue { Topics.Count: > 0 } declare => Declare(entry, declare),
-        GroupCommand { Group: QueueModel.Name } queue => Queue.Apply(entry, queue),
+        GroupCommand { Group: QueueChecker.Name } queue => Queue.Apply(entry, queue),
         GroupCommand group => _groups.Apply(index, group),
         TransactionCommand transaction => ApplyTransaction(entry, transaction),
         RaiseVersion raise => Raise(raise),

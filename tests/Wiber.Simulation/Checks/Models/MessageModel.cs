@@ -7,6 +7,7 @@ using Wiber.Node.Broker.Topics;
 using Wiber.Node.Broker.Transactions;
 using Wiber.Node.Raft;
 using Wiber.Protocol.Messages;
+using Wiber.Simulation.Checks.Jobs;
 
 namespace Wiber.Simulation.Checks.Models;
 
@@ -15,7 +16,7 @@ namespace Wiber.Simulation.Checks.Models;
 /// payload. A batch with a producer's sequence is stored once, and so is one whose messages the producer numbered; a message with
 /// an id is stored once in all of a topic, and again only if retention has removed it since.
 /// </summary>
-internal sealed class MessageModel(ModelTopics topics, TransactionModel transactions, ScheduleModel schedule, QueueModel queue)
+internal sealed class MessageModel(ModelTopics topics, TransactionModel transactions, ScheduleModel schedule, QueueChecker queue)
 {
     private readonly HashSet<ulong> _stored = [];
     private readonly HashSet<LogIndex> _conflicts = [];

@@ -1,4 +1,5 @@
 using Wiber.Client.Messages;
+using Wiber.Simulation.Checks.Jobs;
 
 namespace Wiber.Fixtures.Broker;
 
@@ -12,4 +13,8 @@ internal sealed record TestMessage(string Payload, string? Id = null, string? Ke
     public string? Recipient { get; init; }
 
     public MessageHeader[] Headers { get; init; } = [];
+
+    public static implicit operator JobContent(TestMessage message) => new(message.Payload, message.Id, message.Key);
+
+    public static TestMessage Of(JobContent job) => new(job.Payload, job.Id, job.Key);
 }

@@ -6,6 +6,7 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Protocol.Api.Groups;
+using Wiber.Simulation.Checks.Jobs;
 using Xunit.Sdk;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;

@@ -6,6 +6,7 @@ using Wiber.Node.Background.Jobs;
 using Wiber.Node.Broker.Groups;
 using Wiber.Node.Broker.Jobs;
 using Wiber.Protocol.Api.Groups;
+using Wiber.Simulation.Checks.Jobs;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;
 

@@ -7,20 +7,21 @@ using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.StateMachine;
 using Wiber.Protocol.Api.Groups;
+using Wiber.Simulation.Checks.Jobs;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;
 
 /// <summary>Starts children, and compares each run with a plain tree whose counts are added up anew.</summary>
 internal sealed class ModelFamilies(ModelWorld world)
 {
-    private readonly List<ModelMember> _roots = [];
+    private readonly List<ModelRunMember> _roots = [];
     private readonly HashSet<string> _names = [];
     private int _count;
     private long _ageUs = TimeSpan.MicrosecondsPerDay;
 
     private ModelQueue Model => world.Model;
 
-    private IEnumerable<ModelMember> Members => _roots.SelectMany(root => root.Run);
+    private IEnumerable<ModelRunMember> Members => _roots.SelectMany(root => root.Run);
 
     /// <summary>Mostly for a running job or a member, so that parents run again and runs grow deep.</summary>
     public void StartChildren()
@@ -34,7 +35,7 @@ internal sealed class ModelFamilies(ModelWorld world)
             return;
         }
 
-        ModelMember parent = Find(job) ?? new ModelMember(job, CreateName(job), parent: null);
+        ModelRunMember parent = Find(job) ?? new ModelRunMember(job, CreateName(job), parent: null);
         var link = new RunLink(
             $"{ModelWorld.Queue}/{parent.Name}", job.Position.Partition.Partition, job.Position.Offset, world.Chance(30))
         {
@@ -96,14 +97,14 @@ internal sealed class ModelFamilies(ModelWorld world)
 
         // A run that stays is checked again when it is twice as old.
         Maintain(world.Node.WallUs + (_ageUs *= 3));
-        foreach (ModelMember root in _roots.ToArray())
+        foreach (ModelRunMember root in _roots.ToArray())
         {
             bool isKept = world.Broker.Jobs.ReadRuns(runs => runs.Find($"{ModelWorld.Queue}/{root.Name}").Any());
             JobId first = root.Job.Position;
             bool hasMessage = world.Broker.FindTopicName(first.Partition.Topic) is not null
                 && world.Broker.FindMessage(ModelWorld.Topic, first.Partition.Partition, first.Offset) is not null;
             Assert.Equal((root.Name, root.Counts is not { Unfinished: 0, Dead: 0 } || hasMessage), (root.Name, isKept));
-            foreach (ModelMember member in isKept ? [] : root.Run)
+            foreach (ModelRunMember member in isKept ? [] : root.Run)
             {
                 (member.Job.IsFollowUp, member.Job.MustWait) = (false, false);
             }
@@ -128,12 +129,12 @@ internal sealed class ModelFamilies(ModelWorld world)
         }
 
         Maintain(nowUs: 0);
-        foreach (ModelMember parent in
+        foreach (ModelRunMember parent in
             Members.Where(each => each.HeldCount > 0 && each.HeldCount == each.Counts.Unfinished).ToArray())
         {
             // An operation of several entries can end the wait before it cancels a job that the counts omit while it is unfinished.
             (RunCounts counts, long omittedMax) = (parent.Counts, Math.Max(0, heldBefore[parent] - parent.HeldCount));
-            foreach (ModelMember child in parent.Children.Values.Where(each => each.IsHeld)
+            foreach (ModelRunMember child in parent.Children.Values.Where(each => each.IsHeld)
                 .OrderBy(each => each.Job.Current.Position, JobId.Order).Take(world.Node.Bounds.RowsPerEntry))
             {
                 ModelJob job = child.Job.Current;
@@ -144,7 +145,7 @@ internal sealed class ModelFamilies(ModelWorld world)
             }
         }
 
-        foreach (ModelMember parent in Members.Where(each => each.Children.Count > 0))
+        foreach (ModelRunMember parent in Members.Where(each => each.Children.Count > 0))
         {
             Compare(parent);
         }
@@ -155,20 +156,15 @@ internal sealed class ModelFamilies(ModelWorld world)
 
     private void FollowOutcomes()
     {
-        foreach (ModelMember member in Members)
+        foreach (ModelRunMember member in Members)
         {
             RunOutcome outcome = OutcomeOf(member);
-            for (ModelMember? run = member; run is not null && outcome == RunOutcome.Unfinished && member.Outcome != outcome; run = run.Parent)
-            {
-                Array.ForEach([.. run.Children.Values], child => child.Job.MustWait = child.Job.IsFollowUp);
-            }
-
-            (member.Outcome, member.HasDied) = (outcome, member.HasDied || outcome == RunOutcome.Dead);
+            member.SetOutcome(outcome);
             member.IsHeld = outcome == RunOutcome.Unfinished && (member.IsHeld || member.Job.Current.IsHeld);
         }
     }
 
-    private ApplyStatus Expect(ModelMember parent, int added, RunLink link) =>
+    private ApplyStatus Expect(ModelRunMember parent, int added, RunLink link) =>
         link.Lease == 1 || (link.Lease > 0 && parent.Job.Current.Worker is null) ? ApplyStatus.ParentAttemptEnded
         : added == 0 ? ApplyStatus.Stored
         : parent.Job.Current.State is JobStatus.Cancelling or JobStatus.Cancelled ? ApplyStatus.ParentCancelled
@@ -177,7 +173,7 @@ internal sealed class ModelFamilies(ModelWorld world)
         : link.Waits && parent.HeldCount + added > world.Node.Bounds.RowsPerEntry ? ApplyStatus.TooManyHeld
         : ApplyStatus.Stored;
 
-    private JobId Add(ModelMember parent, string identity, TestMessage message, MessageOutcome stored, bool waits, long? dueUs)
+    private JobId Add(ModelRunMember parent, string identity, TestMessage message, MessageOutcome stored, bool waits, long? dueUs)
     {
         JobId position = world.PositionOf(ModelWorld.Topic, stored);
         Assert.Equal(parent.Children.ContainsKey(identity), stored.Duplicate);
@@ -185,7 +181,7 @@ internal sealed class ModelFamilies(ModelWorld world)
         {
             Model.Start(position, message with { Id = message.Id is { } id ? $"{parent.Name}/{id}" : null }, dueUs, isDuplicate: false);
             ModelJob job = Model.Jobs[position];
-            parent.Children.Add(identity, new ModelMember(job, CreateName(job), parent) { IsHeld = waits });
+            parent.Children.Add(identity, new ModelRunMember(job, CreateName(job), parent) { IsHeld = waits });
             if (waits)
             {
                 (job.IsFollowUp, job.MustWait) = (true, true);
@@ -197,20 +193,17 @@ internal sealed class ModelFamilies(ModelWorld world)
         return position;
     }
 
-    private ModelMember? Find(ModelJob job) => Members.FirstOrDefault(member => member.Job.Current == job);
+    private ModelRunMember? Find(ModelJob job) => Members.FirstOrDefault(member => member.Job.Current == job);
 
     /// <summary>A job that went with its queue is cancelled, unless it was done.</summary>
-    private RunOutcome OutcomeOf(ModelMember member) => member.Job.Current switch
+    private RunOutcome OutcomeOf(ModelRunMember member) => member.Job.Current switch
     {
         var job when Model.Jobs.GetValueOrDefault(job.Position) != job =>
             job.State == JobStatus.Done ? RunOutcome.Done : RunOutcome.Cancelled,
-        var job when job.IsUnfinished || Model.IsUncounted(job) => RunOutcome.Unfinished,
-        { State: JobStatus.Done } => RunOutcome.Done,
-        { State: JobStatus.Dead } => RunOutcome.Dead,
-        _ => RunOutcome.Cancelled,
+        var job => Model.IsUncounted(job) ? RunOutcome.Unfinished : job.Outcome,
     };
 
-    private void Compare(ModelMember parent)
+    private void Compare(ModelRunMember parent)
     {
         (RunCounts counts, long died, bool hasEnded, string[] members) = world.Broker.Jobs.ReadRuns(runs =>
         {

@@ -2,6 +2,7 @@ using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Raft;
 using Wiber.Protocol.Api.Groups;
+using Wiber.Simulation.Checks.Jobs;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;
 

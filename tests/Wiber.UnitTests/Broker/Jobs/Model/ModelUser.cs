@@ -6,6 +6,7 @@ using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Protocol.Api.Groups;
+using Wiber.Simulation.Checks.Jobs;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;
 
@@ -101,7 +102,7 @@ internal sealed class ModelUser(ModelWorld world)
     private ModelJob PublishCopy(ModelJob job)
     {
         MessageHeader[] own = job.Message.Id is { } id ? [new(DeadLetterHeaders.SentBackId, id)] : [];
-        TestMessage message = job.Message with
+        TestMessage message = TestMessage.Of(job.Message) with
         {
             Id = world.CreateLetterId(job),
             Headers = [.. own, .. DeadLetter.CreateRepublishedHeaders([], ModelWorld.Topic, ModelWorld.Queue)],

@@ -7,6 +7,7 @@ using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Raft;
+using Wiber.Simulation.Checks.Jobs;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;
 
@@ -82,6 +83,7 @@ internal sealed class ModelWorker(string name, ModelWorld world)
             ModelJob job = Model.Jobs[leased.Id];
             world.Note($"{name} leases {job}");
             Model.Lease(job, name);
+            job.AwaitsLetter = Model.IsExhausted(job);
             Assert.Equal((job.Attempts, job.Message.Payload), (leased.Attempts, ModelWorld.PayloadOf(message)));
             Assert.Equal(job.AwaitsLetter, (leased.IsFinal || leased.Attempts >= Model.Policy.Attempts) && !leased.MustRun);
         }
@@ -131,7 +133,7 @@ internal sealed class ModelWorker(string name, ModelWorld world)
         {
             Failures = [failure], UsesPolicy = usesPolicy, Backoff = usesPolicy ? default : Poll.Backoff
         }).Failed[0];
-        Model.Fail(job, isPermanent);
+        Model.Fail(job, isPermanent ? 1 : Model.Policy.Attempts);
         Assert.Equal(job.AwaitsLetter, state?.Phase == JobPhase.Exhausted);
     }
 
@@ -181,7 +183,7 @@ internal sealed class ModelWorker(string name, ModelWorld world)
     private JobId PublishLetter(ModelJob job)
     {
         MessageHeader[] headers = job.Message.Id is { } id ? [new(DeadLetterHeaders.Id, id)] : [];
-        JobId letter = world.Publish(ModelWorld.DeadTopic, 0, job.Message with { Id = world.CreateLetterId(job), Headers = headers });
+        JobId letter = world.Publish(ModelWorld.DeadTopic, 0, TestMessage.Of(job.Message) with { Id = world.CreateLetterId(job), Headers = headers });
         Model.Letters.Add(letter, world.Node.WallUs);
         return letter;
     }

@@ -8,6 +8,7 @@ using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Broker.Reading;
 using Wiber.Node.Broker.StateMachine;
+using Wiber.Simulation.Checks.Jobs;
 
 namespace Wiber.UnitTests.Broker.Jobs.Model;
 
