@@ -168,6 +168,6 @@ public sealed partial class CSharpExampleTests(SingleNode node) : IClassFixture<
     [GeneratedRegex(@"AddOpenTelemetry|\[JsonSerializable")]
     private static partial Regex NeedsPackageOrGenerator();
 
-    [GeneratedRegex(@"^(System|netstandard|Microsoft\.(AspNetCore|Extensions)|Wiber\.(Admin|Client)|Confluent|xunit\.(core|assert))\.")]
+    [GeneratedRegex(@"^(System|netstandard|Microsoft\.(AspNetCore|Extensions)|Wiber\.(Admin|Client|Protocol)|Confluent|xunit\.v3\.(core|assert|common))\.")]
     private static partial Regex Library();
 }

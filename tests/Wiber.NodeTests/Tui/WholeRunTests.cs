@@ -202,10 +202,13 @@ public sealed class WholeRunTests(SingleNode node) : IClassFixture<SingleNode>, 
     [InlineData("jobs wait")]
     [InlineData("jobs wait NAME --whole-run")]
     [InlineData("jobs wait --run NAME --state dead")]
-    [InlineData("queue start NAME x --parent day")]
+    [InlineData("queue start NAME x --parent unknown-job")]
     [InlineData("queue start NAME x --after NAME/day --delay 1h")]
-    public async Task An_incomplete_or_contradictory_selection_is_rejected(string line) =>
-        Assert.Equal(ExitCode.Usage, (await RunAsync(line)).ExitCode);
+    public async Task An_incomplete_or_contradictory_selection_is_rejected(string line)
+    {
+        ConsoleRun run = await RunAsync(line);
+        Assert.True(run.ExitCode == ExitCode.Usage, $"exit code {run.ExitCode}: {run.Error}");
+    }
 
     private void Work(string queue, string step) =>
         _workers.Add(

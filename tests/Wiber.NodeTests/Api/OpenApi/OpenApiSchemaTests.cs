@@ -33,7 +33,7 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
     private static readonly Dictionary<string, string[]> NodeOnly = new()
     {
         [nameof(BatchPublishAnswer)] = ["offsets", "partitions"],
-        [nameof(ProblemDocument)] = ["results"],
+        ["Problem"] = ["results"],
     };
 
     private static readonly string[] CodesOfClientAndBridge =
@@ -42,6 +42,8 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
         WiberErrorCodes.NeedsWiber, WiberErrorCodes.KafkaUnreachable, WiberErrorCodes.KafkaLogin, WiberErrorCodes.KafkaTls,
     ];
 
+    private static string SchemaOf(Type type) => type == typeof(ProblemDocument) ? "Problem" : type.Name;
+
     private static IEnumerable<string> Codes => typeof(WiberErrorCodes)
         .GetFields(BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Static)
         .Select(each => (string)each.GetRawConstantValue()!)
@@ -49,20 +51,20 @@ public sealed partial class OpenApiSchemaTests(SingleNode node) : IClassFixture<
 
     [Fact]
     public void Every_document_of_the_client_library_has_a_schema_and_no_other_is_there() => Assert.Equal(
-        FindDocuments().Select(type => type.Name).Concat(WithoutType).Order(), node.Document.Schemas.Keys.Order());
+        FindDocuments().Select(SchemaOf).Concat(WithoutType).Order(), node.Document.Schemas.Keys.Order());
 
     [Fact]
     public void A_schema_has_the_properties_of_its_document_and_no_others() => Assert.All(FindDocuments(), type =>
     {
         IEnumerable<string> written = TypeInfo(type).Properties.Where(each => each.Get is not null).Select(each => each.Name);
-        Assert.Equal(written.Concat(NodeOnly.GetValueOrDefault(type.Name, [])).Order(), PropertiesOf(type.Name).Order());
+        Assert.Equal(written.Concat(NodeOnly.GetValueOrDefault(SchemaOf(type), [])).Order(), PropertiesOf(SchemaOf(type)).Order());
     });
 
     [Fact]
     public void What_a_document_must_have_its_schema_requires() => Assert.All(FindDocuments(), type =>
     {
         IEnumerable<string> required = TypeInfo(type).Properties.Where(each => each.IsRequired).Select(each => each.Name);
-        Assert.Empty(required.Except(RequiredOf(type.Name)));
+        Assert.Empty(required.Except(RequiredOf(SchemaOf(type))));
     });
 
     [Fact]

@@ -30,7 +30,7 @@ public sealed class EncodedPublishTests(SingleNode node) : IClassFixture<SingleN
         string topic = await CreateAsync(partitions);
         OutgoingMessage[] messages =
         [
-            .. ((IEnumerable<OutgoingMessage>)SampleMessages.All),
+            .. SampleMessages.All.Select(row => row.Data),
             .. Enumerable.Range(0, 200).Select(i => OutgoingMessage.Text($"{i}") with { Key = i % 7 == 0 ? null : $"k{i % 20}" }),
             OutgoingMessage.Text("empty key") with { Key = "" },
         ];
