@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Wiber.Client.Messages;
 using Wiber.Client.Publishing;

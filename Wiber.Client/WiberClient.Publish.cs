@@ -53,9 +53,9 @@ public sealed partial class WiberClient
     /// A payload does not match its content type, a field is not valid Unicode, the messages were first sent in different
     /// requests, or one of several messages has an <see cref="OutgoingMessage.ExpectedOffset"/>.
     /// </exception>
-    public Task<IReadOnlyList<PublishAnswer>> PublishAsync(
+    public async Task<IReadOnlyList<PublishAnswer>> PublishAsync(
         string topic, IReadOnlyList<OutgoingMessage> messages, Acks? acks = null, int? partition = null, CancellationToken cancellationToken = default) =>
-        PublishAsync(new PublishTarget(topic, acks, partition), messages, cancellationToken);
+        await PublishAsync(new PublishTarget(topic, acks, partition), messages, cancellationToken).ConfigureAwait(false);
 
     /// <summary>
     /// Publishes messages to one partition as an encoded batch, for high throughput, and completes when the batch is
@@ -94,11 +94,11 @@ public sealed partial class WiberClient
 
         return messages.Count > 0
             ? _producer.PublishAsync(new MessagesRequest(target, isForKafka: _options.Kafka is not null), messages, cancellationToken)
-            : PublishNothingAsync(target, cancellationToken);
+            : PublishEmptyAsync(target, cancellationToken);
     }
 
     /// <summary>A mistyped queue also fails if there are no jobs.</summary>
-    private async Task<IReadOnlyList<PublishAnswer>> PublishNothingAsync(PublishTarget target, CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<PublishAnswer>> PublishEmptyAsync(PublishTarget target, CancellationToken cancellationToken)
     {
         if (target.IsQueue)
         {

@@ -58,7 +58,7 @@ public sealed partial class WiberClient
         }
     }
 
-    /// <summary>What a node says of something that was deleted before; null of paths where nothing is.</summary>
+    /// <summary>The error code for a resource that is already deleted, or null if the path has none.</summary>
     private static string? GoneCodeOf(string path) => path.Split('/') switch
     {
         ["", "v1", "topics", _] => WiberErrorCodes.UnknownTopic,
@@ -78,7 +78,7 @@ public sealed partial class WiberClient
             };
         }
 
-        // What an attempt without an answer deleted has no answer of its own.
+        // An earlier attempt has deleted the resource, and its response was lost.
         return attempt.Response ?? (attempt.Outcome == AttemptOutcome.Refused
             ? new HttpResponseMessage(HttpStatusCode.NoContent)
             : throw NotOfThisApi(null));

@@ -42,6 +42,8 @@ internal sealed record AttemptError(string Reason, Exception? Exception = null)
 {
     private const string DetailKey = "Wiber.Detail";
 
+    private static readonly string[] LibraryFrames = ["at Wiber.Client.", "at Wiber.Protocol.", "at Wiber.Platform.", "at Wiber.Admin."];
+
     /// <summary>The call stack or source line, or null.</summary>
     public string? Location => Exception?.Data[DetailKey] as string ?? FindSourceLine();
 
@@ -64,7 +66,9 @@ internal sealed record AttemptError(string Reason, Exception? Exception = null)
     private string? FindSourceLine() => Exception is MessageFailedException
         ? null
         : Exception?.StackTrace?.Split('\n', StringSplitOptions.TrimEntries).FirstOrDefault(
-            frame => frame.Contains(":line ", StringComparison.Ordinal) && !frame.StartsWith("at Wiber.Client.", StringComparison.Ordinal));
+            frame => frame.Contains(":line ", StringComparison.Ordinal) && !IsLibraryFrame(frame));
+
+    private static bool IsLibraryFrame(string frame) => LibraryFrames.Any(prefix => frame.StartsWith(prefix, StringComparison.Ordinal));
 }
 
 /// <summary>Ends an attempt during a shutdown without counting it, and without aborting the other attempts.</summary>

@@ -3,6 +3,7 @@ using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Wiber.Client.Transport.Policy;
+using Wiber.Protocol.Transport;
 
 namespace Wiber.Client.Transport;
 

@@ -11,8 +11,9 @@ namespace Wiber.Node.Host;
 internal static class EphemeralWatchdog
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(10);
 
-    /// <param name="processId">The process that made the cluster.</param>
+    /// <param name="processId">The process that created the cluster.</param>
     /// <param name="configPath">The cluster's file.</param>
     /// <returns>The exit code.</returns>
     public static async Task<int> RunAsync(string processId, string configPath)
@@ -71,7 +72,7 @@ internal static class EphemeralWatchdog
         // A node that was just being started can appear after the others are gone.
         do
         {
-            Array.ForEach(FindNodes(config), Kill);
+            await Task.WhenAll(FindNodes(config).Select(KillAsync));
             SharedFile.DeleteFolderIfExists(folder);
             await Task.Delay(PollInterval);
         }
@@ -86,17 +87,29 @@ internal static class EphemeralWatchdog
         return [.. started.Union(RunningNode.FindAll().Where(node => node.ConfigPath == config.FilePath).Select(node => node.Pid))];
     }
 
-    private static void Kill(int processId)
+    /// <exception cref="TimeoutException">The process did not exit.</exception>
+    private static async Task KillAsync(int processId)
     {
+        string? startToken = ProcessIdentity.StartToken(processId);
         try
         {
             using Process process = Process.GetProcessById(processId);
             process.Kill();
-            process.WaitForExit(TimeSpan.FromSeconds(10));
         }
         catch (Exception error) when (error is ArgumentException or InvalidOperationException)
         {
             // It has already exited.
+        }
+
+        // Unlike WaitForExit, this takes a zombie for dead.
+        for (long start = Stopwatch.GetTimestamp(); startToken is not null && ProcessIdentity.IsAlive(processId, startToken);)
+        {
+            if (Stopwatch.GetElapsedTime(start) > KillTimeout)
+            {
+                throw new TimeoutException($"process {processId} did not exit within {KillTimeout.TotalSeconds} s; delete the cluster's folder by hand");
+            }
+
+            await Task.Delay(PollInterval);
         }
     }
 }

@@ -10,7 +10,7 @@ namespace Wiber.Node.Host;
 /// <summary><c>wiber-node --salvage SOURCE FILE</c>. It needs no cluster.toml, and no write access to the source.</summary>
 internal static class OfflineSalvage
 {
-    /// <summary><see cref="OfflineBackups"/> deletes this folder if it has killed the process.</summary>
+    /// <summary><c>OfflineBackups</c> deletes this folder if it has killed the process.</summary>
     private const string WorkSuffix = ".salvage" + BackupFile.TemporarySuffix;
 
     public static async Task<int> RunAsync(string source, string target)

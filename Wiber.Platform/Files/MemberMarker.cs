@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Security.Cryptography;
 using System.Text;
 using Wiber.Client.Configuration;
@@ -36,6 +37,9 @@ internal sealed class MemberMarker(string folder, string dataDirectory) : IMembe
     /// <summary>The environment variable that specifies the folder.</summary>
     public const string Variable = "WIBER_MARKER_DIR";
 
+    /// <summary>Names the data folder of a service, which keeps that folder even if cluster.toml is edited.</summary>
+    private const string DataVariable = "WIBER_MARKER_DATA";
+
     private const string MemberKey = "member";
 
     private readonly string _path = Path.Combine(
@@ -54,7 +58,7 @@ internal sealed class MemberMarker(string folder, string dataDirectory) : IMembe
     private string IdentityPath => NodeFiles.Identity(dataDirectory);
 
     public static MemberMarker? Find(ClusterConfig config, NodeConfig node) =>
-        FindFolder(config, node) is { } folder ? new MemberMarker(folder, node.DataDirectory) : null;
+        FindFolder(config, node) is { } folder ? new MemberMarker(folder, Environment.GetEnvironmentVariable(DataVariable) ?? node.DataDirectory) : null;
 
     /// <summary>
     /// Returns the folder that this process uses for the node, or null for a cluster that runs entirely from one cluster.toml. That is a
@@ -69,6 +73,9 @@ internal sealed class MemberMarker(string folder, string dataDirectory) : IMembe
                 ? Path.Combine(Path.GetDirectoryName(config.FilePath) ?? "", "wiber-markers")
             : null;
     }
+
+    /// <summary>Makes <see cref="Find"/> return this marker in a child process.</summary>
+    public void PassTo(ProcessStartInfo start) => (start.Environment[Variable], start.Environment[DataVariable]) = (folder, dataDirectory);
 
     public IReadOnlyDictionary<string, Uri> ReadMembers()
     {

@@ -1,30 +1,29 @@
-using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace Wiber.Platform.Logs;
 
-/// <summary>Puts lines together from pieces that may end anywhere, also within a character.</summary>
+/// <summary>Assembles lines from chunks that may end anywhere, even within a character.</summary>
 internal sealed class LineAssembler
 {
     private readonly List<byte> _rest = [];
 
-    /// <summary>Adds a piece and answers the lines it completes.</summary>
-    public IReadOnlyList<string> Add(ReadOnlySpan<byte> piece)
+    /// <summary>Adds a chunk, and returns the lines that it completes.</summary>
+    public IReadOnlyList<string> Add(ReadOnlySpan<byte> chunk)
     {
         var lines = new List<string>();
         int end;
-        while ((end = piece.IndexOf((byte)'\n')) >= 0)
+        while ((end = chunk.IndexOf((byte)'\n')) >= 0)
         {
-            _rest.AddRange(piece[..end]);
+            _rest.AddRange(chunk[..end]);
             lines.Add(Take());
-            piece = piece[(end + 1)..];
+            chunk = chunk[(end + 1)..];
         }
 
-        _rest.AddRange(piece);
+        _rest.AddRange(chunk);
         return lines;
     }
 
-    /// <summary>Takes what no line end has closed; null if there is nothing.</summary>
+    /// <summary>Returns the unterminated last line, or null if there is none.</summary>
     public string? TakeRest() => _rest.Count == 0 ? null : Take();
 
     private string Take()

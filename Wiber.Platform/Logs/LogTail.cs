@@ -1,7 +1,3 @@
-using System.Runtime.CompilerServices;
-using System.Text;
-using Wiber.Protocol.Files;
-
 namespace Wiber.Platform.Logs;
 
 /// <summary>Finds where the last lines of a file begin.</summary>

@@ -1,7 +1,3 @@
-using System.ComponentModel;
-using System.Diagnostics;
-using System.Text;
-
 namespace Wiber.Platform.Processes;
 
 /// <summary>Defines the output with which a node started with <c>--detached</c> signals its launcher.</summary>

@@ -38,7 +38,7 @@ internal interface IRunningJob
     /// <summary>Sets the progress that is shown instead of the last printed line; null returns to that line. Thread-safe.</summary>
     public void SetProgress(string? text);
 
-    /// <summary>Sets the output that <see cref="Consuming.GroupConsumerOptions.KeepOutput"/> stores instead of the printed text.</summary>
+    /// <summary>Sets the output that <c>KeepOutput</c> stores instead of the printed text.</summary>
     public void SetOutput(OutgoingMessage output, bool isTruncated);
 
     /// <inheritdoc cref="Message.StoreOutputAsync"/>

@@ -254,7 +254,7 @@ public sealed record Message
 
     /// <summary>
     /// What the offset belongs to, because a topic's name does not identify it: the <see cref="TopicPosition"/> of the response
-    /// for a reader, a <see cref="Consuming.AssignmentOrigin"/> for a group member, and an <see cref="IRunningJob"/> for a queue's
+    /// for a reader, an <c>AssignmentOrigin</c> for a group member, and an <see cref="IRunningJob"/> for a queue's
     /// worker. Null if that is unknown.
     /// </summary>
     internal object? Origin { get; set; }
@@ -303,7 +303,7 @@ public sealed record Message
 
     /// <summary>
     /// Writes a line of output for this job of a queue. The latest line is the job's progress, the last lines become part of its error,
-    /// and <see cref="Consuming.GroupConsumerOptions.KeepOutput"/> stores all of them. Outside a queue, the line is discarded.
+    /// and <c>KeepOutput</c> stores all of them. Outside a queue, the line is discarded.
     /// </summary>
     public void WriteOutput(string line) => Job?.Print(line + "\n");
 

@@ -72,7 +72,7 @@ public sealed record OutgoingMessage
 
     /// <summary>
     /// Gets the offset from cluster time of the clock that produced <see cref="Timestamp"/>, or null. See
-    /// <see cref="WiberClient.MeasureClockAsync"/>.
+    /// <c>MeasureClockAsync</c>.
     /// </summary>
     public ClockOffset? Clock { get; init; }
 
@@ -290,7 +290,7 @@ public sealed record PublishAnswer
 
     /// <summary>
     /// Gets the delivery time of a delayed message in UTC, or null if it has been delivered. Until then, the position is where
-    /// the message waits; pass it to <see cref="WiberClient.DeleteMessageAsync"/> to cancel the delivery. For a duplicate of a delayed
+    /// the message waits; pass it to <c>DeleteMessageAsync</c> to cancel the delivery. For a duplicate of a delayed
     /// job, it is the time of the existing job.
     /// </summary>
     public DateTimeOffset? DeliverAt { get; init; }

@@ -11,7 +11,7 @@ namespace Wiber.Client.Api;
 public sealed record ReplyAddress
 {
     /// <summary>
-    /// The reply topic that <see cref="WiberClient.RequestAsync"/> uses. Its messages are retained for ten minutes.
+    /// The reply topic that <c>RequestAsync</c> uses. Its messages are retained for ten minutes.
     /// </summary>
     public const string RepliesTopic = "wiber.replies";
 

@@ -1,4 +1,3 @@
-using Tomlyn.Syntax;
 using Wiber.Client.Configuration;
 using Wiber.Protocol.Text;
 

@@ -1,6 +1,3 @@
-using System.Diagnostics;
-using System.Globalization;
-
 namespace Wiber.Protocol.Faults;
 
 /// <summary>Words the rejection of a mistyped name, for faults and checks.</summary>

@@ -20,7 +20,7 @@ namespace Wiber.Protocol.Messages;
 /// </code>
 /// The client chooses the request numbers. Responses carry them back and can arrive in any order.
 /// If a request adds 2 to byte 9, its batch follows a u16 length and a W3C trace context in ASCII: the 55 characters of
-/// <c>traceparent</c>, and then <c>tracestate</c>. If it adds 4, the message is a job, and its batch names the queue.
+/// <c>traceparent</c>, and then <c>tracestate</c>. If a request adds 4, the message is a job, and its batch names the queue.
 /// </summary>
 internal static class PublishFrame
 {

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Wiber.Protocol.Transport;
 
 /// <summary>The headers that identify a cluster and route a request; see docs/reference/messages.md.</summary>

@@ -100,7 +100,7 @@ internal sealed class LeaderExchange : IDisposable
         }
     }
 
-    /// <summary>Sends a JSON request that this node makes for a client of another protocol, and returns the response body.</summary>
+    /// <summary>Posts JSON on behalf of a client of another protocol, and returns the response body.</summary>
     /// <exception cref="ProblemException">The target rejected the request, or did not respond.</exception>
     public async Task<byte[]> PostAsync(
         ForwardTarget target, string pathAndQuery, ReadOnlyMemory<byte> json, string? token, CancellationToken replaced, CancellationToken aborted)
@@ -108,9 +108,10 @@ internal sealed class LeaderExchange : IDisposable
         await using var watch = new ForwardWatch(Checks, target.Address, aborted);
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(watch.Token);
         using CancellationTokenRegistration shortening = replaced.Register(() => waiting.CancelAfter(ReplacedTime));
+        var content = new TrackedContent(json, JsonAnswer.ContentType);
         using var request = new HttpRequestMessage(HttpMethod.Post, JsonText.BaseAddress(target.Address) + pathAndQuery)
         {
-            Content = new ReadOnlyMemoryContent(json) { Headers = { ContentType = new(JsonAnswer.ContentType) } },
+            Content = content,
             Headers = { Authorization = token is null ? null : new("Bearer", token) },
         };
         request.Headers.TryAddWithoutValidation(RouteHeaders.ClusterId, target.ClusterId is { } id ? [id] : []);
@@ -130,9 +131,7 @@ internal sealed class LeaderExchange : IDisposable
         catch (Exception exception) when (exception is HttpRequestException or IOException or OperationCanceledException or JsonException)
         {
             aborted.ThrowIfCancellationRequested();
-            bool isUnsent = exception is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError }
-                || exception.GetBaseException() is OtherClusterException;
-            throw new ProblemException(isUnsent ? NotReached(target.Address) : OutcomeUnknown(target));
+            throw new ProblemException(content.WasStarted ? OutcomeUnknown(target) : NotReached(target.Address));
         }
     }
 

@@ -49,13 +49,16 @@ internal sealed class LeaderForwarder(
                 (ForwardTarget leader, CancellationToken replaced) = await FindLeaderAsync(asked: null, aborted);
                 return await _exchange.Value.PostAsync(leader, pathAndQuery, json, token, replaced, aborted);
             }
-            catch (ProblemException error) when (error.Problem.Code
-                is WiberErrorCodes.NotLeader or WiberErrorCodes.NoLeader or WiberErrorCodes.NotReady or WiberErrorCodes.OutcomeUnknown)
+            catch (ProblemException error)
             {
-                unknown ??= error.Problem.Code == WiberErrorCodes.OutcomeUnknown ? error.Problem : null;
-                if (Environment.TickCount64 >= deadline)
+                // No later rejection settles an attempt whose outcome is unknown.
+                Problem problem = error.Problem.Code == WiberErrorCodes.NotLeader ? Problem.NoLeader() : error.Problem;
+                unknown ??= problem.Code == WiberErrorCodes.OutcomeUnknown ? problem : null;
+                bool isTransient = problem.Status
+                    is StatusCodes.Status429TooManyRequests or StatusCodes.Status503ServiceUnavailable or StatusCodes.Status504GatewayTimeout;
+                if (!isTransient || Environment.TickCount64 >= deadline)
                 {
-                    throw new ProblemException(unknown ?? (error.Problem.Code == WiberErrorCodes.NotLeader ? Problem.NoLeader() : error.Problem));
+                    throw new ProblemException(unknown ?? problem);
                 }
             }
 

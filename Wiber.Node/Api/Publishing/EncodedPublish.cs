@@ -68,7 +68,9 @@ internal static class EncodedPublish
 
         PublishProblems.RequireOwnNumber(reader);
         (ulong, ulong)? identity = reader.ProducerId == 0 ? null : (reader.ProducerId, reader.Sequence);
-        RoutedBatch batch = router.Begin(topic, header.HasPartition ? reader.Partition : null, identity, holdsJobs: header.IsJob);
+        int? partition = header.HasPartition ? reader.Partition : null;
+        PublishProblems.RequirePartition(topic, partition);
+        RoutedBatch batch = router.Begin(topic, partition, identity, holdsJobs: header.IsJob);
         batch.Expect(1, encoded.Length);
         reader.MoveNext();
         return batch.TryAddCurrent(reader, out MessageBatchError error)

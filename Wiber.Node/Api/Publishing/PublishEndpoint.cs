@@ -52,12 +52,7 @@ internal sealed class PublishEndpoint(
         TopicMetadata topic = expectedOffset is null
             ? await topics.FindAsync(name, caller)
             : await topics.FindCompactedAsync(name, context.RequestAborted);
-        if (partition >= topic.Partitions.Count)
-        {
-            // Admission cannot see the partition of a delayed message, because it waits in another topic.
-            throw new ProblemException(Problem.UnknownPartition(topic.Name, partition.Value));
-        }
-
+        PublishProblems.RequirePartition(topic, partition);
         RoutedBatch batch = publisher.Context.Router.Begin(topic, partition, identity, holdsJobs: queue is not null, parent);
         ResponseShape shape = ReadMessages(body.Span, isEncoded, isLines, batch, queue);
         if (parent is null)

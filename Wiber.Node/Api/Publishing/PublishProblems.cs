@@ -98,6 +98,15 @@ internal static class PublishProblems
         "the write was not confirmed in time, so it may or may not have been stored. "
         + $"To avoid duplicates, retry with the same message id, or the same {WiberHeaders.Producer} and {WiberHeaders.Sequence}");
 
+    /// <summary>Admission cannot see the partition of a delayed message, because it waits in another topic.</summary>
+    public static void RequirePartition(TopicMetadata topic, int? partition)
+    {
+        if (partition >= topic.Partitions.Count)
+        {
+            throw new ProblemException(Problem.UnknownPartition(topic.Name, partition.Value));
+        }
+    }
+
     /// <summary>Whether a request keeps the first message of an id without an error.</summary>
     public static bool KeepsFirst(HttpRequest request) => Query.Choice(request, "keepFirst", "false", "true") == "true";
 

@@ -76,8 +76,8 @@ internal sealed class PublishSession(
     /// <summary>The last request that had to wait. Later requests queue after it, to keep their order.</summary>
     private Task _later = Task.CompletedTask;
 
-    /// <summary>Takes requests until the client sends no more, or something else.</summary>
-    /// <exception cref="OperationCanceledException">It was ended.</exception>
+    /// <summary>Serves requests until the client closes the connection, or sends an invalid frame.</summary>
+    /// <exception cref="OperationCanceledException">The client has disconnected, or the node is stopping.</exception>
     public async Task RunAsync(Stream stream, FaultEffects faults, CancellationToken ended)
     {
         PipeReader input = PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: InputBytes, useZeroByteReads: true));
@@ -90,12 +90,12 @@ internal sealed class PublishSession(
             if (requests.Fault is { } fault)
             {
                 output.Expect(1);
-                Refuse(fault.Number, fault.Problem, null);
+                Reject(fault.Number, fault.Problem, null);
                 output.Flush();
                 break;
             }
 
-            // A client that takes no answers has no more requests read.
+            // Backpressure: stop reading from a client that does not read its responses.
             await output.WaitAsync(ApiLimits.PipelinedMax);
         }
 
@@ -151,11 +151,11 @@ internal sealed class PublishSession(
             if (!request.Header.IsJob && !caller.May(ClientAction.Publish, request.Topic)
                 && admission.Admit(new Operation(caller, ClientAction.Publish, request.Topic)) is { } denied)
             {
-                Refuse(request.Header.Number, denied, null);
+                Reject(request.Header.Number, denied, null);
             }
             else if (LimitUse.TryOf(limits.RequestBytes, request.Frame.Length) is not { } held)
             {
-                Refuse(request.Header.Number, Problem.Overloaded(), null);
+                Reject(request.Header.Number, Problem.Overloaded(), null);
             }
             else if (isLeader && _later.IsCompleted && TryFindTopic(request) is { } topic)
             {
@@ -166,7 +166,7 @@ internal sealed class PublishSession(
                 catch (ProblemException exception)
                 {
                     held.Dispose();
-                    Refuse(request.Header.Number, exception.Problem, null);
+                    Reject(request.Header.Number, exception.Problem, null);
                 }
             }
             else
@@ -228,11 +228,11 @@ internal sealed class PublishSession(
         }
         catch (OperationCanceledException)
         {
-            // Nobody waits for it any more.
+            // The connection has ended.
             held.Dispose();
             return;
         }
-#pragma warning disable CA1031 // Nobody waits for this task: what shows damage stops the node, as with any request.
+#pragma warning disable CA1031 // The client must get a response; corruption stops the node.
         catch (Exception exception)
 #pragma warning restore CA1031
         {
@@ -241,7 +241,7 @@ internal sealed class PublishSession(
         }
 
         held.Dispose();
-        Refuse(request.Header.Number, problem, null);
+        Reject(request.Header.Number, problem, null);
         output.Flush();
     }
 
@@ -256,7 +256,7 @@ internal sealed class PublishSession(
 #pragma warning restore CA1031
         {
             fatal.StopIfCorrupt(exception);
-            Refuse(message.Number, PublishProblems.OutcomeUnknown(), message);
+            Reject(message.Number, PublishProblems.OutcomeUnknown(), message);
         }
 
         output.Flush();
@@ -275,7 +275,7 @@ internal sealed class PublishSession(
 
         if (PublishProblems.Find(leadership, result) is { } problem)
         {
-            Refuse(message.Number, problem, message);
+            Reject(message.Number, problem, message);
             return;
         }
 
@@ -283,7 +283,7 @@ internal sealed class PublishSession(
         MessageResult stored = result.Describe(part);
         if (stored.IsNotQueued || message.Write.HasDelayedPart)
         {
-            Refuse(message.Number, DescribeConflict(stored, result.FindId(part)), message);
+            Reject(message.Number, DescribeConflict(stored, result.FindId(part)), message);
             return;
         }
 
@@ -317,7 +317,7 @@ internal sealed class PublishSession(
         message.End(Status);
     }
 
-    private void Refuse(uint number, Problem problem, PipelinedMessage? message)
+    private void Reject(uint number, Problem problem, PipelinedMessage? message)
     {
         output.Add(problem, (target, each) => WriteJson(target, number, each.Status, each.RetryAfterSeconds, json => ProblemWriter.Write(json, each)));
         message?.End(problem.Status);
@@ -331,12 +331,12 @@ internal sealed class PipelinedMessage(
 {
     private readonly Activity? _replication = NodeActivities.StartReplication(use.Span, batch.Proposal.Record.Length);
 
-    /// <summary>The client's number for it.</summary>
+    /// <summary>Its correlation id.</summary>
     public uint Number => number;
 
     public WriteOperation Write => write;
 
-    /// <summary>It was answered with this status.</summary>
+    /// <summary>Records the status of its response.</summary>
     public void End(int status)
     {
         use.Kind.Note(status, Stopwatch.GetTimestamp() - Arrived);
@@ -356,9 +356,9 @@ internal sealed class PipelinedMessage(
     }
 }
 
-/// <summary>What goes on with a message until it is answered.</summary>
+/// <summary>The resources that a message holds until its response is written.</summary>
 /// <param name="Kind">Counts it.</param>
-/// <param name="Span">Its span; null if nobody wants one.</param>
+/// <param name="Span">Its span, or null without a listener.</param>
 /// <param name="Held">Its memory.</param>
 /// <param name="Deferral">See <see cref="WriteOperation.DeferDelivery"/>.</param>
 internal readonly record struct PipelinedUse(RequestKind Kind, Activity? Span, LimitUse Held, IDisposable? Deferral);

@@ -5,7 +5,6 @@ using Wiber.Admin.Services;
 using Wiber.Client.Backups;
 using Wiber.Client.Configuration;
 using Wiber.Platform.Backups;
-using Wiber.Platform.Files;
 using Wiber.Protocol.Files;
 using Wiber.Protocol.Processes;
 using Wiber.Protocol.Text;
@@ -172,12 +171,9 @@ internal sealed class OfflineBackups(ClusterConfig config, string? executablePat
         start.WorkingDirectory = Path.GetDirectoryName(config.FilePath) ?? "";
         string[] arguments = ["--id", node.Id, "--config", config.FilePath, "--data-root", config.DataDirectory, .. work];
         ServiceManager? services = ServiceManager.Find(config, node);
-        if (services is not null)
-        {
-            // A restore asks the members that the service has recorded for newer data.
-            start.Environment[MemberMarker.Variable] = services.MarkerFolder;
-        }
 
+        // A restore asks the members that the service has recorded for newer data.
+        services?.MarkerOf(node).PassTo(start);
         try
         {
             return await RunAsync(start, arguments, file, describe, cancellationToken).ConfigureAwait(false);

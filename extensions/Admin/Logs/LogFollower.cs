@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Text;
 using Wiber.Platform.Logs;
 using Wiber.Protocol.Files;
 

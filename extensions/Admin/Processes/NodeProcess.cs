@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 using Wiber.Admin.Lifecycle;
 using Wiber.Admin.Services;
 using Wiber.Client.Configuration;

@@ -56,7 +56,7 @@ internal abstract class ServiceManager
     internal abstract string? MissingPrivileges { get; }
 
     /// <summary>The folder in which each service keeps its <see cref="MemberMarker"/>.</summary>
-    internal abstract string MarkerFolder { get; }
+    private protected abstract string MarkerFolder { get; }
 
     /// <summary>Returns the manager for this operating system.</summary>
     /// <param name="config">The cluster configuration.</param>

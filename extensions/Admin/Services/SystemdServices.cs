@@ -29,7 +29,7 @@ internal sealed class SystemdServices(ClusterConfig config, SystemdPlace place) 
 
     internal override string? MissingPrivileges => place.MissingPrivileges;
 
-    internal override string MarkerFolder => $"{(IsForUser ? place.Programs : StateFolder)}-markers";
+    private protected override string MarkerFolder => $"{(IsForUser ? place.Programs : StateFolder)}-markers";
 
     /// <summary>What system units may write (StateDirectory=).</summary>
     private string StateFolder => $"{place.Root}/var/lib/wiber";

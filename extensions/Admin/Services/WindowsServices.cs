@@ -39,7 +39,7 @@ internal sealed partial class WindowsServices(ClusterConfig config) : ServiceMan
 
     internal override string? MissingPrivileges => Environment.IsPrivilegedProcess ? null : NotElevated;
 
-    internal override string MarkerFolder => MemberMarker.WindowsFolder;
+    private protected override string MarkerFolder => MemberMarker.WindowsFolder;
 
     public override string Describe(NodeConfig node) => $"rem {DescribeCopy(ProgramsOf(node))}\n" + string.Concat(
         ListCommands(node, isNew: true).Append([Control, .. RestartsOf(node)]).Select(command => $"{CommandLineOf(command)}\n"));

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Wiber.Client;
 using Wiber.FrontEndTests.Tui;
 using Wiber.NodeTests.Api.OpenApi;

@@ -10,7 +10,6 @@ using Wiber.Node.Broker.StateMachine;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks;
 using Wiber.Simulation.Checks.Jobs;
-using Wiber.Simulation.Checks.Models;
 using Wiber.Simulation.Clients.Transport;
 using Wiber.Simulation.Cluster;
 using Wiber.Simulation.Runs;

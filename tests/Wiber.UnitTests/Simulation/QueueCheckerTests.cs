@@ -3,7 +3,6 @@ using Wiber.Node.Broker.Jobs;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Simulation.Checks.Jobs;
-using Wiber.Simulation.Checks.Models;
 
 namespace Wiber.UnitTests.Simulation;
 

@@ -152,7 +152,7 @@ public sealed class JobStartTests(SingleNode node) : IClassFixture<SingleNode>, 
             (WiberErrorCodes.IdConflict, () => client.PublishAsync($"{_queue}-plain", second)),
             (WiberErrorCodes.IdConflict, () => client.StartJobAsync(_queue, first)),
             (WiberErrorCodes.UnknownGroup, () => client.StartJobAsync($"{_queue}x", "mistyped")),
-            (WiberErrorCodes.UnknownPartition, () => client.PublishAsync(topic, "x", partition: 9)),
+            (WiberErrorCodes.UnknownPartition, () => client.PublishAsync($"{_queue}-plain", second, partition: 9)),
         ];
 
         foreach ((string? expected, Func<Task> call) in cases)

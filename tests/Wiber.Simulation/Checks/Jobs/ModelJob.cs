@@ -16,7 +16,7 @@ internal class ModelJob(JobId position, JobContent message, long startedUs)
 
     public long StartedUs { get; } = startedUs;
 
-    /// <summary>Its place in the log among all jobs.</summary>
+    /// <summary>Its position in the log among all jobs.</summary>
     public long Order { get; init; } = startedUs;
 
     public JobStatus State { get; set; } = JobStatus.Waiting;
@@ -37,7 +37,7 @@ internal class ModelJob(JobId position, JobContent message, long startedUs)
     /// <summary>Whether a user can still cancel it.</summary>
     public bool IsOpen => IsUnfinished || State == JobStatus.Dead;
 
-    /// <summary>Its place in the line of its key, or null if it is delayed or the queue has not read it.</summary>
+    /// <summary>Its position in the line of its key, or null if it is delayed or the queue has not read it.</summary>
     public long? Turn { get; set; }
 
     public bool IsDelayed { get; set; }
@@ -90,7 +90,7 @@ internal class ModelJob(JobId position, JobContent message, long startedUs)
     public bool MustRun { get; set; }
 
     /// <summary>
-    /// Who cancelled or retried it and when, or null if it need not show that. A reset has several entries, and so times.
+    /// The user who cancelled or retried it, and when, or null if it need not show that. A reset has several entries, and so times.
     /// </summary>
     public (string By, long? AtUs)? Change { get; set; }
 

@@ -3,7 +3,7 @@ using Wiber.Protocol.Api.Groups;
 
 namespace Wiber.Simulation.Checks.Jobs;
 
-// What a person does to jobs and to the queue.
+// Cancellations, retries and resets.
 internal sealed partial class ModelQueue
 {
     public void Cancel(ModelJob job, string by)

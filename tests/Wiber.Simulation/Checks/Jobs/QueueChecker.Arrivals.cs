@@ -169,7 +169,7 @@ internal sealed partial class QueueChecker
         }
     }
 
-    /// <summary>The copy for another group is no job, unless it was removed before the scan.</summary>
+    /// <summary>The copy for another group is not a job, unless it was removed before the scan.</summary>
     private void CountOtherGroupsCopies(JobScan scan)
     {
         foreach (JobId id in _otherGroupsCopies.Where(id => id.Partition.Topic == scan.Topic))

@@ -3,7 +3,6 @@ using Wiber.Node.Broker.Groups.State;
 using Wiber.Node.Broker.Model;
 using Wiber.Node.Raft;
 using Wiber.Protocol.Api.Groups;
-using Wiber.Simulation.Checks.Models;
 
 namespace Wiber.Simulation.Checks.Jobs;
 

@@ -3,7 +3,6 @@ using Wiber.Client;
 using Wiber.Client.Api;
 using Wiber.Client.Transport;
 using Wiber.Client.Transport.Policy;
-using Wiber.Node.Raft;
 
 namespace Wiber.Simulation.Clients.Transport;
 

@@ -202,6 +202,50 @@ public sealed class LeaderExchangeTests : IDisposable
         Assert.Empty(leader.Requests);
     }
 
+    [Fact]
+    public async Task A_post_carries_the_token_and_returns_the_response_body()
+    {
+        string? authorization = null;
+        await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) =>
+        {
+            authorization = context.Request.Headers.Authorization;
+            return FakeApiNode.JsonAsync(context, """{"n":1}""");
+        });
+
+        byte[] body = await PostAsync(leader.Uri);
+
+        Assert.Equal(("""{"n":1}""", "Bearer wiber_token"), (Encoding.UTF8.GetString(body), authorization));
+    }
+
+    [Fact]
+    public async Task A_post_throws_the_problem_that_the_leader_returned()
+    {
+        await using FakeApiNode leader = await FakeApiNode.StartAsync(
+            (context, _) => FakeApiNode.JsonAsync(context, """{"code":"forbidden","detail":"no write access"}""", 403));
+
+        ProblemException error = await Assert.ThrowsAsync<ProblemException>(() => PostAsync(leader.Uri));
+
+        Assert.Equal((403, "forbidden", "no write access"), (error.Problem.Status, error.Problem.Code, error.Problem.Detail));
+    }
+
+    [Fact]
+    public async Task The_outcome_of_a_post_is_unknown_only_after_its_body_was_sent()
+    {
+        await using FakeApiNode leader = await FakeApiNode.StartAsync((context, _) =>
+        {
+            context.Abort();
+            return Task.CompletedTask;
+        });
+
+        ProblemException sent = await Assert.ThrowsAsync<ProblemException>(() => PostAsync(leader.Uri));
+        ProblemException unsent = await Assert.ThrowsAsync<ProblemException>(() => PostAsync(new Uri($"http://127.0.0.1:{FreePorts.Pick(1)[0]}")));
+
+        Assert.Equal(("outcome_unknown", "no_leader"), (sent.Problem.Code, unsent.Problem.Code));
+    }
+
+    private Task<byte[]> PostAsync(Uri leader) =>
+        _exchange.PostAsync(new("n2", leader), "/v1/topics/t/messages", "{}"u8.ToArray(), "wiber_token", default, default);
+
     private static DefaultHttpContext Ask(string method, string pathAndQuery, string? body)
     {
         string[] parts = pathAndQuery.Split('?');

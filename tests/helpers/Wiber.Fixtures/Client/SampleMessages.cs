@@ -1,4 +1,3 @@
-using System.Text;
 using Wiber.Client.Api;
 using Wiber.Client.Messages;
 
