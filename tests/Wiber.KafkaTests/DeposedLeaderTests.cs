@@ -2,6 +2,7 @@ using System.Text;
 using Confluent.Kafka;
 using Wiber.Client.Configuration;
 using Wiber.Testing;
+using Wiber.Testing.Requests;
 
 namespace Wiber.KafkaTests;
 

@@ -49,10 +49,7 @@ internal static class KafkaPayloads
             .Integer(Next("baseSequence", sequence), 4)
             .Integer(Next("count", count), 4)
             .Raw(isCompressed ? Compress(records.ToArray()) : records.ToArray());
-        byte[] checksummed = content.ToArray();
-        KafkaEncoder batch = new KafkaEncoder(isFlexible: false)
-            .Integer(Next("leaderEpoch", -1), 4).Integer(Magic, 1).Integer(Crc32C.Compute(checksummed), 4).Raw(checksummed);
-        byte[] encoded = new KafkaEncoder(isFlexible: false).Integer(Next("baseOffset", 0), 8).Bytes(batch.ToArray()).ToArray();
+        byte[] encoded = Seal(content.ToArray(), Next("leaderEpoch", -1), Next("baseOffset", 0));
         description.Append("} ");
         return encoded;
 
@@ -62,6 +59,22 @@ internal static class KafkaPayloads
             description.Append(CultureInfo.InvariantCulture, $"{name}={value} ");
             return value;
         }
+    }
+
+    /// <summary>A batch with one record without headers, from a producer without idempotence.</summary>
+    public static byte[] Single(string key, string value)
+    {
+        KafkaEncoder record = new KafkaEncoder(isFlexible: false).Integer(0, 1).ZigZag(0).ZigZag(0);
+        Write(key);
+        Write(value);
+        byte[] fields = record.ZigZag(0).ToArray();
+        long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        byte[] content = new KafkaEncoder(isFlexible: false)
+            .Integer(0, 2).Integer(0, 4).Integer(now, 8).Integer(now, 8).Integer(-1, 8).Integer(-1, 2).Integer(-1, 4).Integer(1, 4)
+            .ZigZag(fields.Length).Raw(fields).ToArray();
+        return Seal(content, leaderEpoch: -1, baseOffset: 0);
+
+        void Write(string text) => record.ZigZag(Encoding.UTF8.GetByteCount(text)).Raw(Encoding.UTF8.GetBytes(text));
     }
 
     public static byte[] Subscription(Episode episode, Choices choices) => Topics(episode, choices, _ => { });
@@ -85,6 +98,13 @@ internal static class KafkaPayloads
         }
 
         return compressed.ToArray();
+    }
+
+    private static byte[] Seal(byte[] content, long leaderEpoch, long baseOffset)
+    {
+        KafkaEncoder batch = new KafkaEncoder(isFlexible: false)
+            .Integer(leaderEpoch, 4).Integer(Magic, 1).Integer(Crc32C.Compute(content), 4).Raw(content);
+        return new KafkaEncoder(isFlexible: false).Integer(baseOffset, 8).Bytes(batch.ToArray()).ToArray();
     }
 
     private static byte[] Topics(Episode episode, Choices choices, Action<KafkaEncoder> writePartitions)

@@ -3,9 +3,8 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
 using Wiber.Client.Configuration;
-using Wiber.Testing.Requests;
 
-namespace Wiber.KafkaTests;
+namespace Wiber.Testing.Requests;
 
 /// <summary>
 /// A request to one node, without the retries of a client library. Every array has one item. A field without a value is null if
@@ -61,7 +60,7 @@ internal sealed class RawRequest(string api, short version, params (string Field
 
     private void WriteItem(KafkaEncoder encoder, KafkaField field, object? value, bool isNull)
     {
-        byte[]? bytes = isNull ? null : Encoding.UTF8.GetBytes($"{value}");
+        byte[]? bytes = isNull ? null : value as byte[] ?? Encoding.UTF8.GetBytes($"{value}");
         if (field.Fields.Count > 0)
         {
             Write(encoder, field.Fields);
