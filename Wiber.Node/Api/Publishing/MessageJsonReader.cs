@@ -184,6 +184,8 @@ internal static class MessageJsonReader
             "payloadIsNull" => FieldSet.PayloadIsNull,
             "delayMs" => FieldSet.Delay,
             "deliverAt" => FieldSet.DeliverAt,
+            "partition" or "expectedOffset" or "acks" or "keepFirst" =>
+                throw Invalid(batch, $"unknown field \"{name}\"; it is a query parameter, as in ?{name}=..."),
             _ => throw Invalid(
                 batch,
                 $"unknown field \"{name}\"; to send an object, wrap it in {{\"payload\": ...}}; supported fields: {MessageJsonFields.Known}"),

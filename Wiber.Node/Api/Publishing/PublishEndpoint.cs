@@ -50,11 +50,9 @@ internal sealed class PublishEndpoint(
         bool isLines = !isEncoded && RequestContentType.IsLines(request.ContentType);
         Caller caller = Caller.Of(request) with { Hint = request.Headers[PublishHint.Header] };
         TopicMetadata topic = expectedOffset is null
-            ? await topics.FindAsync(name, caller)
+            ? await topics.FindAsync(name, caller, validate: planned => Decode(planned))
             : await topics.FindCompactedAsync(name, context.RequestAborted);
-        PublishProblems.RequirePartition(topic, partition);
-        RoutedBatch batch = publisher.Context.Router.Begin(topic, partition, identity, holdsJobs: queue is not null, parent);
-        ResponseShape shape = ReadMessages(body.Span, isEncoded, isLines, batch, queue);
+        (RoutedBatch batch, ResponseShape shape) = Decode(topic);
         if (parent is null)
         {
             body.ReturnBuffer();
@@ -86,6 +84,13 @@ internal sealed class PublishEndpoint(
 
         // The results of a summary take their topic from the request.
         await RespondAsync(context, write.Routed!, result, shape, keepsFirst, maySummarize: isEncoded && (queue ?? name) == name);
+
+        (RoutedBatch, ResponseShape) Decode(TopicMetadata destination)
+        {
+            PublishProblems.RequirePartition(destination, partition);
+            RoutedBatch routed = publisher.Context.Router.Begin(destination, partition, identity, holdsJobs: queue is not null, parent);
+            return (routed, ReadMessages(body.Span, isEncoded, isLines, routed, queue));
+        }
     }
 
     private Task RespondAsync(HttpContext context, RoutedBatch batch, WriteResult result, ResponseShape shape, bool keepsFirst, bool maySummarize)

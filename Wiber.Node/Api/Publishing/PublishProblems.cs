@@ -132,8 +132,7 @@ internal static class PublishProblems
             : Problem.InvalidMessage(detail);
     }
 
-    public static Problem MissingKey(string topic) => Problem.InvalidMessage(
-        $"topic \"{topic}\" is compacted, so every message must have a key; nothing was stored");
+    public static Problem MissingKey(string topic) => Problem.InvalidMessage($"topic \"{topic}\" is compacted, so every message must have a key");
 
     public static Problem NotCompacted(string topic) => Problem.InvalidMessage(
         $"an expected offset requires a compacted topic, but topic \"{topic}\" is not compacted; nothing was stored");

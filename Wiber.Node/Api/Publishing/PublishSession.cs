@@ -211,7 +211,7 @@ internal sealed class PublishSession(
             await leadership.WaitAsync((ulong)request.Header.LeaderWaitMs, ended);
             leadership.Require(null);
             string name = request.Header.IsJob ? await queues.FindTopicAsync(caller, request.Topic, ended) : request.Topic;
-            TopicMetadata topic = await topics.FindAsync(name, caller);
+            TopicMetadata topic = await topics.FindAsync(name, caller, validate: planned => Decode(request, planned));
             RoutedBatch batch = Decode(request, topic);
             if (request.Header.IsJob)
             {

@@ -20,8 +20,9 @@ internal sealed class TopicResolver(MessageBroker broker, WriteContext context, 
     /// <param name="name">Its name.</param>
     /// <param name="caller">The client that needs it.</param>
     /// <param name="partitions">The partition count of a new topic, or null for the configured one.</param>
+    /// <param name="validate">Throws if the topic that is about to be created would reject the write, which then creates nothing.</param>
     /// <exception cref="ProblemException">It does not exist, and cannot be created.</exception>
-    public async ValueTask<TopicMetadata> FindAsync(string name, Caller caller, int? partitions = null)
+    public async ValueTask<TopicMetadata> FindAsync(string name, Caller caller, int? partitions = null, Action<TopicMetadata>? validate = null)
     {
         await WaitForTermAsync(caller);
         if (broker.FindDestination(name) is { } known)
@@ -29,9 +30,27 @@ internal sealed class TopicResolver(MessageBroker broker, WriteContext context, 
             return known;
         }
 
-        return settings.Topics.AutoCreate
-            ? await CreateAsync(new CreateTopic(name, CreateConfig(name, partitions)), caller)
-            : (await ConfirmAsync(name, AbortOf(caller)))!;
+        if (!settings.Topics.AutoCreate)
+        {
+            return (await ConfirmAsync(name, AbortOf(caller)))!;
+        }
+
+        TopicConfig config = CreateConfig(name, partitions);
+        try
+        {
+            validate?.Invoke(new TopicMetadata(Number: 0, name, config, new PartitionMetadata[config.Partitions]));
+        }
+        catch (ProblemException)
+        {
+            if (await ConfirmAsync(name, AbortOf(caller)) is { } existing)
+            {
+                return existing;
+            }
+
+            throw;
+        }
+
+        return await CreateAsync(new CreateTopic(name, config), caller);
     }
 
     /// <summary>Returns the settings that a topic has, or would be created with.</summary>

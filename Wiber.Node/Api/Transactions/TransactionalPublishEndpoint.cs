@@ -117,7 +117,9 @@ internal sealed class TransactionalPublishEndpoint(
             int first = sequences.GetValueOrDefault((target.Topic, target.Partition));
             sequences[(target.Topic, target.Partition)] = first + target.Count;
             EncodedBatch batch = Mark(target, new RecordNumbers(producer.ProducerId, producer.Epoch, first));
-            parts.Add(new WritePart(await topics.FindAsync(target.Topic, caller), batch));
+            TopicMetadata topic = await topics.FindAsync(
+                target.Topic, caller, validate: planned => PublishProblems.RequirePartition(planned, target.Partition));
+            parts.Add(new WritePart(topic, batch));
         }
 
         WritePolicy policy = BatchPublishEndpoint.ReadPolicy(request, WritePolicy.Transaction);

@@ -38,7 +38,10 @@ internal sealed class KeyRules(MessageBroker broker)
     }
 
     /// <summary>Returns why a part would leave an old value behind, or null.</summary>
-    public WriteRejection? Check(in WritePart part, WritePolicy policy)
+    /// <param name="part">The part.</param>
+    /// <param name="chosen">The partition that the sender named, or null.</param>
+    /// <param name="policy">The policy of the write.</param>
+    public WriteRejection? Check(in WritePart part, int? chosen, WritePolicy policy)
     {
         MessageBatchReader batch = part.Batch.Open();
 
@@ -48,13 +51,14 @@ internal sealed class KeyRules(MessageBroker broker)
             return null;
         }
 
-        bool checksPartition = policy.ChecksPartition && batch.ChosenOutOf == 0 && !broker.IsRetry(batch);
+        bool checksPartition = policy.ChecksPartition && chosen is not null && !broker.IsRetry(batch);
         while (batch.MoveNext())
         {
-            WriteRejection? rejection = FindObstacle(part.Topic.Name, batch.Current);
+            // A delayed message waits for an obstacle at its delivery.
+            WriteRejection? rejection = part.IsDelayed ? null : FindObstacle(part.Topic.Name, batch.Current);
             if (rejection is null && checksPartition)
             {
-                rejection = CheckPartition(part.Topic.Name, batch.Partition, batch.Current.Key, policy);
+                rejection = CheckPartition(part.Topic.Name, chosen!.Value, batch.Current.Key, policy);
             }
 
             if (rejection is not null)
@@ -129,8 +133,8 @@ internal sealed class KeyRules(MessageBroker broker)
         if (latest is [{ IsTombstone: false } value, ..] && value.Partition != partition)
         {
             return WriteRejection.Invalid(
-                $"{Name(key)} has its value in partition {value.Partition} of the compacted topic \"{topic}\", not in {partition}, so "
-                + $"nothing was stored; omit the partition, or specify {value.Partition}");
+                $"{Name(key)} has its value in partition {value.Partition} of the compacted topic \"{topic}\", not in {partition}; "
+                + $"specify partition {value.Partition}, or publish without a partition");
         }
 
         return null;

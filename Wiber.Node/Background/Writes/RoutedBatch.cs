@@ -53,6 +53,9 @@ internal sealed class RoutedBatch(
     /// <summary>The number of partitions of the topic.</summary>
     public int PartitionCount => route.Partitions;
 
+    /// <summary>The partition that the sender chose for all messages, or null.</summary>
+    public int? ChosenPartition => route.Chosen;
+
     /// <summary>The partition of each batch.</summary>
     public IReadOnlyList<int> Partitions => _partitions;
 

@@ -1,3 +1,4 @@
+using Wiber.Client.Messages;
 using Wiber.Node.Broker;
 using Wiber.Node.Broker.Commands;
 using Wiber.Node.Broker.Model;
@@ -173,7 +174,18 @@ internal sealed class WriteOperation
         return Report(areDeletionsApplied: true);
     }
 
-    private bool FollowsKeys(WritePart part) => _policy.FollowsKeys && part.Topic.Config.FollowsKeys && !part.IsDelayed;
+    private bool FollowsKeys(WritePart part) => _policy.FollowsKeys && part.Topic.Config.FollowsKeys;
+
+    private int? FindChosenPartition(WritePart part)
+    {
+        if (Routed is not null)
+        {
+            return Routed.ChosenPartition;
+        }
+
+        MessageBatchReader batch = part.Batch.Open();
+        return batch.ChosenOutOf == 0 ? batch.Partition : null;
+    }
 
     private int[] ListRetried() => [.. Enumerable.Range(0, _parts.Length).Where(part => Earlier!.Outcomes[part].Status == ApplyStatus.IdOutsideRun)];
 
@@ -246,13 +258,13 @@ internal sealed class WriteOperation
         foreach (WritePart part in _parts)
         {
             followsKeys |= FollowsKeys(part);
-            if (FollowsKeys(part) && _context.Keys.Check(part, _policy) is { } rejection)
+            if (FollowsKeys(part) && _context.Keys.Check(part, FindChosenPartition(part), _policy) is { } rejection)
             {
                 return rejection;
             }
         }
 
-        return followsKeys ? _context.Keys.CheckRetry(_parts.Where(FollowsKeys)) : null;
+        return followsKeys ? _context.Keys.CheckRetry(_parts.Where(part => FollowsKeys(part) && !part.IsDelayed)) : null;
     }
 
     /// <summary>Only a committed entry has an outcome, which the clean-up, a delay, a condition, a job and the comparison of an id need.</summary>

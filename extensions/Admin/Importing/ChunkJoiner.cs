@@ -95,9 +95,8 @@ internal sealed class LineChunk(int capacity)
 {
     public List<OutgoingMessage> Messages { get; } = new(capacity);
 
-    public long FirstLine { get; private set; }
-
-    public long LastLine { get; private set; }
+    /// <summary>The line number of each message.</summary>
+    public List<long> Lines { get; } = new(capacity);
 
     /// <summary>The size of the lines, which includes the keys and headers that they specify.</summary>
     public long Bytes { get; private set; }
@@ -108,8 +107,7 @@ internal sealed class LineChunk(int capacity)
 
     public void Add(InputLine line, OutgoingMessage message)
     {
-        FirstLine = Messages.Count == 0 ? line.Number : FirstLine;
-        LastLine = line.Number;
+        Lines.Add(line.Number);
         Bytes += line.Text.Length;
         HasKeyless |= message is { Key: null, KeyBytes: null };
         HasDelayed |= message.IsDelayed;

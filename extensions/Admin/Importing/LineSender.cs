@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 using Wiber.Admin.Publishing;
 using Wiber.Client.Publishing;
 
@@ -12,7 +13,7 @@ namespace Wiber.Admin.Importing;
 /// <param name="publish">Sends one request.</param>
 /// <param name="format">What a line is.</param>
 /// <param name="acknowledged">Called with the results of each request, in order.</param>
-internal sealed class LineSender(
+internal sealed partial class LineSender(
     Func<IReadOnlyList<OutgoingMessage>, CancellationToken, Task<IReadOnlyList<PublishAnswer>>> publish,
     ILineFormat format,
     Func<IReadOnlyList<PublishAnswer>, Task> acknowledged)
@@ -29,6 +30,9 @@ internal sealed class LineSender(
 
     /// <summary>Whether the lines are jobs with a parent.</summary>
     public bool HasParent { get; init; }
+
+    [GeneratedRegex(@"\bmessage ([0-9]+): ")]
+    private static partial Regex MessagePosition { get; }
 
     /// <summary>Sends to the end of the input.</summary>
     /// <exception cref="MessageImportException">A line was not acknowledged; the message says which.</exception>
@@ -161,12 +165,15 @@ internal sealed class LineSender(
             return failure;
         }
 
-        (long first, long last) = (request[0].FirstLine, request[^1].LastLine);
-        string outcome = error.Code == WiberErrorCodes.OutcomeUnknown ? $" Lines {first} to {last} may have been stored." : "";
-        return new MessageImportException(Describe(first, $"{error.Message}.{outcome}"), error)
-        {
-            LocalMessage = Describe(first, $"{error.LocalMessage}.{outcome}"),
-        };
+        long[] lines = [.. request.SelectMany(chunk => chunk.Lines)];
+        string outcome = error.Code == WiberErrorCodes.OutcomeUnknown ? $" Lines {lines[0]} to {lines[^1]} may have been stored." : "";
+        return new MessageImportException(DescribeError(error.Message), error) { LocalMessage = DescribeError(error.LocalMessage) };
+
+        // A node counts the messages of one request, which the user does not see.
+        string DescribeError(string text) => Describe(lines[0], $"{MessagePosition.Replace(text, NameLine, count: 1)}.{outcome}");
+
+        string NameLine(Match position) =>
+            int.TryParse(position.Groups[1].ValueSpan, out int index) && index < lines.Length ? $"line {lines[index]}: " : position.Value;
     }
 
     private string Describe(long line, string cause)

@@ -31,7 +31,6 @@ public sealed partial class CSharpExampleTests(SingleNode node) : IClassFixture<
         global using Wiber.Client.Api.Groups;
         global using Wiber.Client.Consuming;
         global using Wiber.Client.Hosting;
-        global using Wiber.Client.Messages;
         global using Wiber.Client.Testing;
         global using Xunit;
         global using static Reader;

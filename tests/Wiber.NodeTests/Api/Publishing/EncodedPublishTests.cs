@@ -116,6 +116,21 @@ public sealed class EncodedPublishTests(SingleNode node) : IClassFixture<SingleN
         Assert.Contains(reason, await response.Content.ReadAsStringAsync());
     }
 
+    [Theory]
+    [InlineData("?partition=2", """{"payload":"x"}""", "has no partition 2")]
+    [InlineData("", """{"paylod":"x"}""", "unknown field")]
+    [InlineData("", """[{"payload":"x"},{"payload":"x","partition":0}]""", "it is a query parameter")]
+    public async Task A_rejected_publish_creates_no_topic(string query, string body, string reason)
+    {
+        string topic = Guid.NewGuid().ToString("N");
+        using var content = new StringContent(body, null, "application/json");
+
+        using HttpResponseMessage response = await node.Http.PostAsync($"/v1/topics/{topic}/messages{query}", content);
+
+        Assert.Contains(reason, await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Null(node.Broker.FindTopic(topic));
+    }
+
     private async Task<string> CreateAsync(int partitions)
     {
         await TestCluster.WaitUntilAsync(

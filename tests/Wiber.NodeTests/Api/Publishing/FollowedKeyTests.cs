@@ -126,8 +126,10 @@ public sealed class FollowedKeyTests(SingleNode node) : IClassFixture<SingleNode
 
         WiberApiException single = await Assert.ThrowsAsync<WiberApiException>(() => _client.PublishAsync(_topic, Tombstone, partition: Older));
         WiberApiException batch = await Assert.ThrowsAsync<WiberApiException>(() => _client.PublishBatchAsync(_topic, Older, [Value]));
+        WiberApiException delayed = await Assert.ThrowsAsync<WiberApiException>(
+            () => _client.PublishAsync(_topic, Value with { Delay = TimeSpan.FromHours(1) }, partition: Older));
 
-        Assert.All([single, batch], error => Assert.Contains($"omit the partition, or specify {Newest}", error.Message, StringComparison.Ordinal));
+        Assert.All([single, batch, delayed], error => Assert.Contains($"specify partition {Newest}", error.Message, StringComparison.Ordinal));
         Assert.Equal($"{Newest}: foreign", await ListCurrentAsync());
     }
 

@@ -54,6 +54,18 @@ public sealed class LineSenderTests
         Assert.Equal(20, sender.AcknowledgedCount);
     }
 
+    [Fact]
+    public async Task A_rejected_message_is_named_by_its_line()
+    {
+        var publisher = new FakePublisher { FailAtBatch = 3, Error = new WiberApiException("too_large", 413, "message 4: too large") };
+        var sender = new LineSender(publisher.PublishAsync, new PayloadLines(Template()), _ => Task.CompletedTask);
+
+        MessageImportException error = await Assert.ThrowsAsync<MessageImportException>(
+            () => sender.SendAsync(Lines(50), TenLines, CancellationToken.None));
+
+        Assert.Contains("line 25: too large", error.Message);
+    }
+
     [Theory]
     [InlineData("id", "(messages before it: 8 stored, 12 skipped as duplicates)")]
     [InlineData(null, "(the 20 messages before it were stored)")]
