@@ -1,5 +1,6 @@
 using Wiber.Admin.Processes;
 using Wiber.Admin.Security;
+using Wiber.Client.Api;
 using Wiber.Testing;
 
 namespace Wiber.WindowsTests;

@@ -1,5 +1,8 @@
 using System.Text.Json;
+using Wiber.Admin.Configuration;
 using Wiber.Admin.Processes;
+using Wiber.Client.Configuration;
+using Wiber.Protocol.Processes;
 
 namespace Wiber.WindowsTests;
 
