@@ -46,7 +46,7 @@ public sealed class AttemptTests(SingleNode node) : IClassFixture<SingleNode>, I
         Assert.Equal(("no price at all", 3, "billing"), (letter.Reason, letter.Attempts, letter.Group));
         Assert.Equal(("orders", 0, 0L, "order-7"), (letter.Topic, letter.Partition, letter.Offset, letter.Id));
         Assert.NotNull(letter.Time);
-        Assert.Equal(1, Assert.Single((await _client.GetGroupAsync("billing")).Partitions).Offset);
+        Assert.Equal(1, Assert.Single((await _client.GetGroupAsync("billing")).Partitions, each => each.Topic == "orders").Offset);
 
         // The answer was lost, and the client asks again.
         AttemptAnswer again = await FailAsync("orders", 0, "no price at all", attempt: 3);
