@@ -79,7 +79,7 @@ public sealed class ClientTests(WindowsBuild windows) : IAsyncLifetime
         WindowsRun run = await windows.PowerShellAsync(_folder, $"""
             Import-Module '{windows.Cmdlets}'
             $null = Get-WiberWorker
-            [Wiber.Client.Setup.InstalledNode].Assembly.GetType('Wiber.Client.Processes.NodeExecutable')::Locate()
+            [Wiber.Client.Setup.InstalledNode].Assembly.GetType('Wiber.Admin.Processes.NodeExecutable')::Locate()
             """);
 
         Assert.Matches(@"\\\.store\\.*\\wiber-node\.exe", run.ToString());
