@@ -1,4 +1,6 @@
 using System.Management.Automation;
+using Wiber.Client;
+using Wiber.Client.Lifecycle;
 using Wiber.PowerShell.Cluster;
 using Wiber.PowerShell.Connection;
 using Wiber.PowerShell.Handlers;
@@ -14,6 +16,9 @@ public sealed class ModuleCleanup : IModuleAssemblyInitializer, IModuleAssemblyC
     void IModuleAssemblyInitializer.OnImport()
     {
         TomlynContext.Register();
+
+        // A script's type literals find only the libraries that are loaded.
+        Array.ForEach([typeof(Message), typeof(WiberClient), typeof(NodeReclaim)], GC.KeepAlive);
         foreach (string obstacle in Enum.GetValues<EngineFeatures>().Select(EngineInternals.FindObstacle).OfType<string>())
         {
             FindCaller()?.WriteWarning(obstacle);
