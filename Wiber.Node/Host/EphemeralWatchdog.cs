@@ -101,7 +101,7 @@ internal static class EphemeralWatchdog
             // It has already exited.
         }
 
-        // Unlike WaitForExit, this takes a zombie for dead.
+        // Unlike WaitForExit, this treats a zombie process as exited.
         for (long start = Stopwatch.GetTimestamp(); startToken is not null && ProcessIdentity.IsAlive(processId, startToken);)
         {
             if (Stopwatch.GetElapsedTime(start) > KillTimeout)

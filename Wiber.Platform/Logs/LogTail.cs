@@ -5,7 +5,7 @@ internal static class LogTail
 {
     private const int BlockBytes = 64 * 1024;
 
-    /// <summary>The position at which so many last lines begin; 0 if the file has no more. An unfinished line counts.</summary>
+    /// <summary>Returns the offset of the last lines, or 0 if the file has no more than that. An unterminated line counts.</summary>
     public static long FindStart(FileStream file, long lineCount)
     {
         long position = file.Length;

@@ -4,7 +4,7 @@ using System.Net.Http.Headers;
 namespace Wiber.Protocol.Transport;
 
 /// <summary>
-/// A request's body that knows whether any of it was sent. While it was not, the node cannot have acted on the request, however
+/// A request body that records whether its transmission has begun. Until then, the node cannot have processed the request, however
 /// the attempt ended.
 /// </summary>
 internal sealed class TrackedContent : HttpContent

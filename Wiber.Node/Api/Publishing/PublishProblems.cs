@@ -98,7 +98,7 @@ internal static class PublishProblems
         "the write was not confirmed in time, so it may or may not have been stored. "
         + $"To avoid duplicates, retry with the same message id, or the same {WiberHeaders.Producer} and {WiberHeaders.Sequence}");
 
-    /// <summary>Admission cannot see the partition of a delayed message, because it waits in another topic.</summary>
+    /// <summary>Rejects an unknown partition. Admission cannot do that for a delayed message, which waits in another topic.</summary>
     public static void RequirePartition(TopicMetadata topic, int? partition)
     {
         if (partition >= topic.Partitions.Count)
@@ -110,7 +110,7 @@ internal static class PublishProblems
     /// <summary>Whether a request keeps the first message of an id without an error.</summary>
     public static bool KeepsFirst(HttpRequest request) => Query.Choice(request, "keepFirst", "false", "true") == "true";
 
-    /// <summary>Returns null if there is no conflict.</summary>
+    /// <summary>Returns the <c>id_conflict</c> problem of a request, or null if none of its ids conflicts.</summary>
     public static Problem? Of(IdConflicts conflicts, Action<Utf8JsonWriter> writeResults) => conflicts.Describe("keepFirst=true") is { } detail
         ? new Problem(StatusCodes.Status409Conflict, WiberErrorCodes.IdConflict, detail) { WriteResults = writeResults }
         : null;
